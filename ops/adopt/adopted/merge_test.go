@@ -8,13 +8,16 @@ import (
 	"testing"
 	"time"
 
+	"postraft/cluster"
 	"postraft/cluster/board"
 	"postraft/dict"
 	"postraft/fsm"
 	"postraft/ops/adopt/adoptedfile"
 	"postraft/ops/adopt/migration"
 	"postraft/ops/api"
+	"postraft/ops/check/review"
 	"postraft/ops/opstest"
+	"postraft/ops/relays/site"
 	"postraft/ops/service"
 	"postraft/ops/service/auth"
 	"postraft/ops/source/sourcesync"
@@ -25,8 +28,10 @@ import (
 type mergingRelay struct {
 	*monitoredRelay
 	node     tables.Node
-	service  *service.Service
-	fileTime time.Time // of the last edit
+	cluster  Cluster
+	log      *opstest.Log
+	watchers []cluster.WatchedFile // of other relays
+	fileTime time.Time             // of the last edit
 }
 
 // newMergingRelay returns a relay that has just migrated a file of the type texthash or cidr.
@@ -35,9 +40,19 @@ func newMergingRelay(t *testing.T, fileType, text string) *mergingRelay {
 	r := &mergingRelay{
 		monitoredRelay: newMonitoredRelay(t, board.Open(node.Node, "", slog.New(slog.DiscardHandler))),
 		node:           node,
-		service:        service.New(service.Config{Node: node.Node, Sources: sourcesync.New(sourcesync.Config{})}),
+		log:            &opstest.Log{},
 		fileTime:       time.Now().Add(-time.Hour),
 	}
+	r.config.Logger = slog.New(slog.NewTextHandler(r.log, nil))
+	relays := site.New(site.Config{Node: node.Node, Postfix: r.config.Postfix})
+	r.cluster.Reviewer = review.New(review.Config{Node: node, Site: relays, Postfix: r.config.Postfix, Logger: r.config.Logger})
+	r.cluster.Service = service.New(service.Config{
+		Node:         node.Node,
+		Sources:      sourcesync.New(sourcesync.Config{}),
+		Relays:       relays,
+		Advisers:     []service.NewAdviser{r.cluster.Reviewer.Advise},
+		WatchedFiles: func() []cluster.WatchedFile { return r.watchers },
+	})
 	replacement := replacedVirtual
 	replacement.Original = fileType + ":$config_directory/virtual"
 	r.writeRecord(migration.Record{State: migration.Migrated, Replacements: []migration.Replacement{replacement}})
@@ -66,8 +81,7 @@ func newMergingRelay(t *testing.T, fileType, text string) *mergingRelay {
 func (r *mergingRelay) restart() {
 	r.Monitor = Open(r.config)
 	r.originals.CheckWriters = func(...string) error { return nil } // The test need not run as root.
-	r.edits = newEditQueue(r.originals.MayMerge)
-	r.updateQueueLocked(r.config.Settings())
+	r.Attach(r.cluster)
 }
 
 // edit writes the file with a later time than before, and lets the monitor notice that.
@@ -82,7 +96,34 @@ func (r *mergingRelay) edit(text string) {
 
 // mergeAfter runs the round of merges that would be due after some time.
 func (r *mergingRelay) mergeAfter(wait time.Duration) {
-	r.mergeDue(r.t.Context(), r.service, func() time.Time { return time.Now().Add(wait) })
+	r.mergeDue(r.t.Context(), func() time.Time { return time.Now().Add(wait) })
+}
+
+// merge lets the file settle, and then sends a request of "postraft merge".
+func (r *mergingRelay) merge(request api.MergeRequest) api.FileMerge {
+	r.t.Helper()
+	r.edits.poll(time.Now())
+	r.edits.files["virtual"].settlesAt = time.Now()
+	r.mergeAfter(0)
+	reports, err := r.Merge(r.t.Context(), request)
+	if err != nil {
+		r.t.Fatal(err)
+	}
+	return reports[0]
+}
+
+// wantWarning ensures that the status has one warning, with all these parts. Without parts, it must have none.
+func (r *mergingRelay) wantWarning(when string, parts ...string) {
+	r.t.Helper()
+	warnings := r.Warnings()
+	if len(warnings) != min(len(parts), 1) {
+		r.t.Fatalf("%s: the warnings are %v", when, warnings)
+	}
+	for _, part := range parts {
+		if !strings.Contains(warnings[0].String(), part) {
+			r.t.Errorf("%s: the warning lacks %q: %s", when, part, warnings[0])
+		}
+	}
 }
 
 // replaceTable gives the table the entries of a text, as another relay or an operator would.
@@ -99,7 +140,7 @@ func (r *mergingRelay) replaceTable(text string, way fsm.Way) {
 
 func (r *mergingRelay) undoLastChange() {
 	undo := tables.UndoChange{Index: r.config.Table("virtual").Version}
-	if _, err := r.service.Session(auth.Operator()).Undo(r.t.Context(), undo, service.WriteOptions{}); err != nil {
+	if _, err := r.cluster.Service.Session(auth.Operator()).Undo(r.t.Context(), undo, service.WriteOptions{}); err != nil {
 		r.t.Fatal(err)
 	}
 }
@@ -181,113 +222,129 @@ func TestMonitor_OriginalWithOwnVariable(t *testing.T) {
 	}
 }
 
-// TestMonitor_RefusedEdit ensures that an edit which a guard refuses only warns, and is merged once the obstacle is gone.
+// TestMonitor_RefusedEdit ensures that a version which a limit refuses is held with its keys, keeps the table stale also after a restart,
+// and is merged once the obstacle is gone.
 func TestMonitor_RefusedEdit(t *testing.T) {
 	r := newMergingRelay(t, "texthash", "a 1\nb 1\n")
 	settings := r.config.Settings()
 	settings.MaxChange = 10
 	r.config.Settings = func() Settings { return settings }
 
-	r.edit("a 1\nb 2\n")
+	r.edit("a 1\nb 2\nsecret-key 1\n")
 	r.mergeAfter(textSettleTime)
 	r.wantTable("after the refusal", "a 1\nb 1\n")
-	r.wantStale("after the refusal", false)
-	if warnings := r.Warnings(); len(warnings) != 1 || !strings.Contains(warnings[0].Cause, "the agent does not merge it, because") {
-		t.Errorf("the warnings are %#v", warnings)
+	r.wantStale("after the refusal", true)
+	r.wantWarning("after the refusal", "is held", `add "secret-key", and change "b"`, "postraft merge --force")
+	if impact := r.Warnings()[0].Impact; impact != api.ImpactNewDeferred || strings.Contains(r.log.String(), "secret-key") {
+		t.Errorf("the impact is %q, and the log has: %s", impact, r.log)
 	}
+	r.restart()
+	r.wantStale("after a restart", true)
+	r.mergeAfter(textSettleTime)
 
 	settings.MaxChange = 0
-	r.mergeAfter(2 * (textSettleTime + retryInterval))
-	r.wantTable("after the retry", "a 1\nb 2\n")
+	r.mergeAfter(2*textSettleTime + maxRetryInterval)
+	r.wantTable("after the retry", "a 1\nb 2\nsecret-key 1\n")
+	r.wantStale("after the retry", false)
 	r.wantNextCheck(reported{})
 }
 
-// TestMonitor_UndoneEdit ensures that an undone edit stays undone even if the agent has died before it saved its merge base, and that the
-// next edit of the same key is merged.
-func TestMonitor_UndoneEdit(t *testing.T) {
-	const (
-		first  = "192.0.2.1 OK\n192.0.2.2 OK\n"
-		second = "192.0.2.1 HOLD\n192.0.2.2 OK\n192.0.2.3 OK\n"
-		third  = "192.0.2.1 REJECT\n192.0.2.2 OK\n192.0.2.3 OK\n"
-	)
-	for _, fileType := range []string{"texthash", "cidr"} {
-		for _, losesState := range []bool{false, true} {
-			r := newMergingRelay(t, fileType, first)
-			earlierStore := t.TempDir()
-			if err := os.CopyFS(earlierStore, os.DirFS(string(r.config.Store))); err != nil {
-				t.Fatal(err)
-			}
-			r.edit(second)
-			r.mergeAfter(textSettleTime)
-			r.wantTable(fileType+", after the edit", second)
-			r.undoLastChange()
+// TestMonitor_Decisions ensures that a held version is forced or discarded only on request, and only if it is the one that was reviewed.
+func TestMonitor_Decisions(t *testing.T) {
+	r := newMergingRelay(t, "texthash", "a 1\nb 1\nc 1\n")
+	r.edit("a 1\n")
+	held := r.merge(api.MergeRequest{Files: []string{filepath.Join(r.dir, "virtual")}}).Held
+	if !held.NeedsDecision() || held.Reason != api.HeldLostMost {
+		t.Fatalf("the hold is %+v", held)
+	}
+	r.wantStale("without a new key", false)
+	r.merge(api.MergeRequest{Action: api.MergeRepair, IfVersions: map[string]string{"virtual": "another"}})
+	r.wantTable("after the repair of another version", "a 1\nb 1\nc 1\n")
 
-			if losesState {
-				r.config.Store = adoptedfile.Store(earlierStore)
-			}
-			r.restart()
-			r.mergeAfter(textSettleTime)
-			r.wantTable(fileType+", after the undo", first)
-			r.wantNextCheck(reported{})
+	report := r.merge(api.MergeRequest{Action: api.MergeRepair, IfVersions: map[string]string{"virtual": held.Digest}})
+	r.wantTable("after the repair", "a 1\n")
+	if report.Held != nil || report.Outcome != api.MergeRepair || report.Last.DeletedCount != 2 || report.Last.Index != r.tableVersion("virtual") {
+		t.Errorf("the report is %+v with %+v", report, report.Last)
+	}
 
-			r.edit(third)
-			r.mergeAfter(textSettleTime)
-			r.wantTable(fileType+", after the next edit", "192.0.2.1 REJECT\n192.0.2.2 OK\n")
-			r.wantNextCheck(reported{})
-		}
+	r.edit("")
+	r.merge(api.MergeRequest{})
+	r.wantTable("after the deletion of the only entry", "")
+
+	r.watchers = []cluster.WatchedFile{{Node: "n2", Table: "virtual", Path: "/srv/virtual"}}
+	r.edit("d 1\n")
+	r.merge(api.MergeRequest{Action: api.MergeRepair})
+	r.wantWarning("with another owner", "/srv/virtual on n2", "make the same change there")
+	r.wantStale("with another owner", true)
+	r.merge(api.MergeRequest{Action: api.MergeDiscard})
+	r.wantWarning("after the discard")
+	r.wantStale("after the discard", false)
+	r.edit("d 1\ne 1\n")
+	r.merge(api.MergeRequest{Action: api.MergeForce})
+	r.wantTable("after the force", "e 1\n")
+
+	if _, err := r.Merge(t.Context(), api.MergeRequest{Files: []string{"/etc/other"}}); !api.HasKind(err, api.Usage) {
+		t.Errorf("for an unknown file, the error is %v", err)
 	}
 }
 
-// TestMonitor_EditThatTheTableHasHad ensures that an edit whose value the table has had and lost is left out in silence only if it can be
-// the late copy of a deployment. Otherwise it may be a new edit, whose mail would bounce unnoticed.
-func TestMonitor_EditThatTheTableHasHad(t *testing.T) {
+// TestMonitor_LateDeployment ensures that an edit is left out only if a deployment has made it, and that the status then names the key
+// until a person has seen it.
+func TestMonitor_LateDeployment(t *testing.T) {
 	const (
 		first  = "192.0.2.1 OK\n"
 		second = first + "192.0.2.2 OK\n"
-		third  = second + "192.0.2.3 OK\n"
 	)
-	for name, test := range map[string]struct {
-		way         fsm.Way // in which the table has got the value
-		age         time.Duration
-		wantWarning bool
-	}{
-		"merged a moment ago": {way: fsm.WayMerge, age: time.Minute},
-		"merged last week":    {way: fsm.WayMerge, age: 7 * 24 * time.Hour, wantWarning: true},
-		"put a moment ago":    {way: fsm.WayCommand, age: time.Minute, wantWarning: true},
-	} {
-		for _, fileType := range []string{"texthash", "cidr"} {
-			t.Run(name+", "+fileType, func(t *testing.T) {
-				r := newMergingRelay(t, fileType, first)
-				r.replaceTable(second, test.way)
-				r.undoLastChange()
+	for _, fileType := range []string{"texthash", "cidr"} {
+		r := newMergingRelay(t, fileType, first)
+		r.replaceTable(second, fsm.WayCommand)
+		r.undoLastChange()
+		r.edit(second)
+		r.merge(api.MergeRequest{})
+		r.wantTable(fileType+", after a put and its undo", second)
+		r.edit(first)
+		r.merge(api.MergeRequest{})
 
-				r.edit(second)
-				r.mergeAfter(test.age)
-				r.wantTable("after the edit", first)
-				if warnings := r.Warnings(); (len(warnings) > 0) != test.wantWarning {
-					t.Errorf("the warnings are %#v", warnings)
-				}
-
-				r.edit(third)
-				r.mergeAfter(2 * test.age)
-				r.wantTable("after the edit of another key", first+"192.0.2.3 OK\n")
-				if warnings := r.Warnings(); (len(warnings) > 0) != test.wantWarning {
-					t.Errorf("after the edit of another key, the warnings are %#v", warnings)
-				}
-			})
+		r.replaceTable(second, fsm.WayImport)
+		r.undoLastChange()
+		r.edit(second)
+		r.merge(api.MergeRequest{})
+		r.wantTable(fileType+", after an import and its undo", first)
+		r.wantWarning(fileType+", before it is shown", "has left out 1 key", "virtual 192.0.2.2 OK")
+		if shown := r.merge(api.MergeRequest{IsShown: true}); len(shown.LeftOut.Keys) != 1 {
+			t.Errorf("%s: the report is %+v", fileType, shown)
 		}
+		r.wantWarning(fileType + ", after it was shown")
 	}
 }
 
-// TestMonitor_EditOfWatchedTable ensures that nobody is advised to merge an edit which the file of another relay would revert.
-func TestMonitor_EditOfWatchedTable(t *testing.T) {
-	r := newMonitoredRelay(t, newBoard(t))
-	r.config.WatchedElsewhere = func(table string) string { return "/srv/" + table + " on n2" }
-	r.write("virtual", originalEntries+"added 2\n")
-	r.checkAfterMerge()
-	warning := r.Warnings()[0]
-	const want = "into the watched file /srv/virtual on n2"
-	if !strings.Contains(warning.Advice, want) || !strings.Contains(warning.Edit.FirstStep, want) || warning.Edit.NeedsCommand {
-		t.Errorf("the warning is %#v", warning)
+// TestMonitor_EditThatBounces ensures that the status reports a mistyped recipient until it exists.
+func TestMonitor_EditThatBounces(t *testing.T) {
+	const staff = "frank@example.com frank@example.net\n"
+	r := newMergingRelay(t, "texthash", staff)
+	r.edit(staff + "payroll@example.com frnak@example.com\n")
+	if report := r.merge(api.MergeRequest{}); len(report.Last.Problems) != 1 {
+		t.Fatalf("the merge is %+v", report.Last)
+	}
+	r.recheckBounces(t.Context())
+	r.check()
+	r.wantWarning("after the edit", "makes mail bounce", "frnak@example.com")
+
+	r.replaceTable(staff+"frnak@example.com frank@example.net\npayroll@example.com frnak@example.com\n", fsm.WayCommand)
+	r.bounceChecks["virtual"] = bounceCheck{isConfirmed: true} // This ends the pause after the first check.
+	r.recheckBounces(t.Context())
+	r.check()
+	r.wantWarning("after the correction")
+}
+
+// TestCheckNoLoop ensures that only a loop on another relay holds a version.
+func TestCheckNoLoop(t *testing.T) {
+	loop := api.Problem{Kind: api.InvalidNextHop, IsLoop: true}
+	malformed := api.Problem{Kind: api.InvalidNextHop}
+	if err := checkNoLoop(api.Problems{loop.OnNodes("mx1"), malformed.OnNodes("mx2")}, "mx1"); err != nil {
+		t.Errorf("held, because %v", err)
+	}
+	if err := checkNoLoop(api.Problems{loop.OnNodes("mx2")}, "mx1"); err == nil {
+		t.Error("a detour through mx2 is not held")
 	}
 }

@@ -21,7 +21,6 @@ import (
 func TestMonitor(t *testing.T) {
 	posts := newBoard(t)
 	t.Run("lost migration", func(t *testing.T) { testLostMigration(t, posts) })
-	t.Run("edited original", func(t *testing.T) { testEditedOriginal(t, posts) })
 	t.Run("appended original", func(t *testing.T) { testAppendedOriginal(t, posts) })
 	t.Run("deliberate change", func(t *testing.T) { testDeliberateChange(t, posts) })
 	t.Run("published file", func(t *testing.T) { testPublishedFile(t, posts) })
@@ -126,18 +125,6 @@ func testLostMigration(t *testing.T, posts *board.Board) {
 			}
 		})
 	}
-}
-
-// testEditedOriginal ensures that an edit which the agent has not merged is a problem.
-func testEditedOriginal(t *testing.T, posts *board.Board) {
-	r := newMonitoredRelay(t, posts)
-	r.write("virtual", originalEntries+"added 2\n")
-	r.checkAfterMerge()
-
-	want := reported{problems: []string{"on n1, the adopted file DIR/virtual differs from table virtual: " +
-		"it was edited after the migration (1 added, 0 changed, 0 deleted)"}}
-	r.wantNextCheck(want)
-	r.wantNextCheck(want)
 }
 
 // testAppendedOriginal ensures that a file beside its raft table is a problem, whose repair keeps what a script has written to the file.

@@ -9,7 +9,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"postraft/cluster/board"
 	"postraft/cluster/clustertest"
@@ -20,6 +19,7 @@ import (
 	"postraft/ops/adopt/migration"
 	"postraft/ops/api"
 	"postraft/ops/opstest"
+	"postraft/ops/postfix/catalog"
 	"postraft/ops/relays/mta"
 	"postraft/ops/relays/site"
 	"postraft/ops/source/dbsettings"
@@ -45,6 +45,13 @@ type monitoredRelay struct {
 
 	failedEdits []dbsettings.Failure
 	watched     []string // see Settings
+}
+
+// aliasUsage is a site that uses every table in virtual_alias_maps.
+type aliasUsage struct{ catalog.Usage }
+
+func (aliasUsage) Uses(string) []catalog.Use {
+	return []catalog.Use{{Parameter: "virtual_alias_maps"}}
 }
 
 // newBoard starts the node n1, and returns the board on which a monitor posts its findings. Relays can use it one after another.
@@ -78,9 +85,9 @@ func newMonitoredRelay(t *testing.T, posts *board.Board) *monitoredRelay {
 		},
 		Peers: func() []*site.Member { return []*site.Member{peer} },
 
-		FailedEdits:      func() []dbsettings.Failure { return r.failedEdits },
-		Unwatched:        func() []string { return nil },
-		WatchedElsewhere: func(string) string { return "" },
+		FailedEdits: func() []dbsettings.Failure { return r.failedEdits },
+		Unwatched:   func() []string { return nil },
+		Usage:       func(context.Context) catalog.Usage { return aliasUsage{} },
 	})
 	r.check()
 	t.Cleanup(func() {
@@ -110,16 +117,6 @@ func (r *monitoredRelay) check() {
 	if _, err := r.Record(ctx, nil); err != nil {
 		r.t.Fatal(err)
 	}
-}
-
-// checkAfterMerge runs a check after an attempt to merge the original file has changed nothing.
-func (r *monitoredRelay) checkAfterMerge() {
-	r.edits.poll(time.Now())
-	settled := time.Now().Add(textSettleTime)
-	for _, merge := range r.edits.due(settled) {
-		r.edits.finish(merge, settled, time.Time{})
-	}
-	r.check()
 }
 
 // reported has the messages of one check, with DIR for the configuration directory.

@@ -44,7 +44,8 @@ func TestTracker_Permissions(t *testing.T) {
 			check := func() {
 				must(tracker.Track(file)) // A repair tracks the file again.
 				tracker.SetOriginal(file.Table, dict.Name{Type: "hash", Map: file.Path})
-				must(tracker.Check(func(api.AdoptedFile) bool { return false }))
+				tracker.NotePermissions()
+				must(tracker.Save())
 			}
 			check()
 
@@ -58,7 +59,8 @@ func TestTracker_Permissions(t *testing.T) {
 					must(os.Chmod(path, test.after))
 				}
 			}
-			must(tracker.Check(func(api.AdoptedFile) bool { return false }))
+			tracker.NotePermissions()
+			must(tracker.Save())
 			if test.after != 0 {
 				check()
 			}

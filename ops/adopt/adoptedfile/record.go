@@ -63,7 +63,10 @@ func (t *Tracker) Discard(merge *Merge) error {
 func (t *Tracker) leaveOutAll(merge *Merge, reason api.LeftOutReason) error {
 	merged := merge.forcedResult()
 	values := filemerge.KeysOf(merge.input.TableType, merged.Entries)
-	leftOut := merged.LeftOut
+	var leftOut []filemerge.LeftOut
+	for _, left := range merged.LeftOut {
+		leftOut = append(leftOut, filemerge.LeftOut{Key: left.Key, Value: left.Value, Reason: reason})
+	}
 	for _, key := range filemerge.Compare(merge.input.TableType, merge.input.Table, merged.Entries).Keys() {
 		leftOut = append(leftOut, filemerge.LeftOut{Key: key, Value: filemerge.ValueOf(values, key), Reason: reason})
 	}
