@@ -322,6 +322,8 @@ func TestMonitor_LateDeployment(t *testing.T) {
 func TestMonitor_EditThatBounces(t *testing.T) {
 	const staff = "frank@example.com frank@example.net\n"
 	r := newMergingRelay(t, "texthash", staff)
+	r.write("master.cf", opstest.SiteMasterCF+"proxywrite unix - - n - 1 postraft_proxymap\n")
+	r.check()
 	r.edit(staff + "payroll@example.com frnak@example.com\n")
 	if report := r.merge(api.MergeRequest{}); len(report.Last.Problems) != 1 {
 		t.Fatalf("the merge is %+v", report.Last)

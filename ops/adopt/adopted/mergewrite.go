@@ -58,10 +58,9 @@ func describeFailure(err error) string {
 
 // write writes some merges as one change, and makes their versions the bases.
 func (r *round) write(ctx context.Context, action api.MergeAction, merges ...*adoptedfile.Merge) error {
-	if action != api.MergeForce {
-		if err := r.rehearse(ctx, action, merges); err != nil {
-			return err
-		}
+	problems, err := r.rehearse(ctx, action, merges)
+	if err != nil {
+		return err
 	}
 	for _, merge := range merges {
 		if err := r.originals.BeginWrite(merge); err != nil {
@@ -74,7 +73,7 @@ func (r *round) write(ctx context.Context, action api.MergeAction, merges ...*ad
 	if err != nil {
 		return err
 	}
-	last := api.LastMerge{Time: r.now(), Problems: result.Review.Problems}
+	last := api.LastMerge{Time: r.now(), Problems: problems}
 	if result.Changed {
 		last.Index = result.Index
 	}
@@ -92,28 +91,38 @@ func (r *round) write(ctx context.Context, action api.MergeAction, merges ...*ad
 	return nil
 }
 
-// rehearse returns the error that keeps some merges from being written.
-func (r *round) rehearse(ctx context.Context, action api.MergeAction, merges []*adoptedfile.Merge) error {
+// rehearse returns the problems that some merges introduce, or the error that keeps them from being written. Unlike the write, a dry run
+// takes the time to find all problems.
+func (r *round) rehearse(ctx context.Context, action api.MergeAction, merges []*adoptedfile.Merge) (api.Problems, error) {
 	for _, merge := range merges {
-		if err := r.checkOwner(merge.File.Table); err != nil {
-			return err
-		}
-		if action == api.MergeNothing {
-			if err := checkMaxChange(merge, r.settings.MaxChange); err != nil {
-				return err
-			}
+		if err := r.checkAllowed(action, merge); err != nil {
+			return nil, err
 		}
 	}
 	result, err := r.submit(ctx, action, merges, service.WriteOptions{DryRun: true, SkipEffects: true})
 	if err != nil {
-		return err
+		return nil, err
 	}
 	if action == api.MergeNothing {
 		if err := checkNoLoop(result.Review.Problems, r.cluster.Service.Node().Name()); err != nil {
-			return err
+			return nil, err
 		}
 	}
-	return result.Refusal
+	return result.Review.Problems, result.Refusal
+}
+
+// checkAllowed applies the rules that need no dry run.
+func (r *round) checkAllowed(action api.MergeAction, merge *adoptedfile.Merge) error {
+	if action == api.MergeForce {
+		return nil
+	}
+	if err := r.checkOwner(merge.File.Table); err != nil {
+		return err
+	}
+	if action == api.MergeRepair {
+		return nil
+	}
+	return checkMaxChange(merge, r.settings.MaxChange)
 }
 
 // checkOwner returns an error if a source or a watched file fills a table, and would revert a merge.
