@@ -7,6 +7,8 @@ import (
 
 	"postraft/cmd/internal/cli/describe"
 	"postraft/cmd/internal/cli/screen"
+	"postraft/dict"
+	"postraft/dict/base/plural"
 	"postraft/ops/adopt"
 )
 
@@ -17,6 +19,9 @@ func (c *adoptCommand) printRevert(r *revert) error {
 		for _, table := range r.Tables() {
 			if !table.Check.Equal() {
 				c.warnOfFailedCheck(table)
+			}
+			for _, advice := range table.Advice {
+				c.Warnf("%s: %s", table.Name, advice)
 			}
 		}
 		c.WarnOfEach(r.steps.Notes)
@@ -130,9 +135,15 @@ func describeFiles(table *adopt.Table) string {
 		return "have all entries"
 	case table.Source == nil:
 		return "to be made"
+	case table.Counts.Added+table.Counts.Changed+table.Counts.Removed == 0:
+		return "to be written: have all rules, but other comments or spacing"
 	default:
 		// The counts describe an import of the file, so the export adds what that would remove.
 		counts := table.Counts
-		return fmt.Sprintf("to be written: %d entries added, %d changed, %d removed", counts.Removed, counts.Changed, counts.Added)
+		added := plural.Count(counts.Removed, "entry", "entries")
+		if dict.IsPattern(table.Name.Type) {
+			added = plural.Count(counts.Removed, "rule", "rules")
+		}
+		return fmt.Sprintf("to be written: %s added, %d changed, %d removed", added, counts.Changed, counts.Added)
 	}
 }

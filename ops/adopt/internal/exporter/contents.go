@@ -12,7 +12,7 @@ import (
 	"postraft/dict/pattern"
 	"postraft/fsm"
 	"postraft/fsm/packed"
-	"postraft/ops/adopt/adoptedfile"
+	"postraft/ops/adopt/filemerge"
 	"postraft/ops/adopt/internal/load"
 	"postraft/ops/adopt/verify"
 	"postraft/ops/mirror"
@@ -219,8 +219,18 @@ func (c *contents) countMissingNotes(file *load.Source) int {
 	return missing
 }
 
-// countChanges counts the differences by kind, in the form of the result of an import.
-func (c *contents) countChanges(differences []fsm.Change) tables.ImportResult {
+// countChanges counts the differences of a file by kind, in the form of the result of an import.
+func (c *contents) countChanges(file *load.Source, differences []fsm.Change) tables.ImportResult {
+	if dict.IsPattern(c.table.Type) {
+		// The differences are by line number, which one new rule can change for all others.
+		rules := filemerge.Compare(c.table.Type, c.entries, tableOfSource(file))
+		return tables.ImportResult{
+			Added:     len(rules.Added),
+			Changed:   len(rules.Changed),
+			Removed:   len(rules.Deleted),
+			Unchanged: max(0, file.Entries-len(rules.Added)-len(rules.Changed)),
+		}
+	}
 	counts := changeset.Count(slices.Values(differences))
 	return tables.ImportResult{
 		Added:     counts.Added,

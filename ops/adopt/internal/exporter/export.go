@@ -36,6 +36,9 @@ type Export struct {
 	// cluster has the raft tables, in the most recent state that this host can get.
 	cluster lastState
 
+	// originals has what the agent knows about the file that each raft table has replaced. A revert with --name writes another file.
+	originals map[string]adoptedfile.Original
+
 	files    []*plan.Table             // the originals that get entries, which excludes caches and tables on servers
 	contents map[*plan.Table]*contents // what each of those must contain
 
@@ -43,15 +46,25 @@ type Export struct {
 	hasEntriesOnDisk map[*plan.Table]bool
 }
 
-// Prepare reads the raft tables, sets the State of each original file, and sets the Check of each table on a server. It changes
-// nothing, and needs neither quorum nor a running agent.
-func Prepare(ctx context.Context, revert *plan.Revert, postfix postcmd.Postfix, agent *client.Client) (*Export, error) {
+func newExport(revert *plan.Revert, postfix postcmd.Postfix) *Export {
 	e := &Export{
 		revert:           revert,
 		postfix:          postfix,
+		originals:        map[string]adoptedfile.Original{},
 		contents:         map[*plan.Table]*contents{},
 		hasEntriesOnDisk: map[*plan.Table]bool{},
 	}
+	originals, _ := e.store().Originals() // A revert must also work if the agent has lost its data.
+	for _, original := range originals {
+		e.originals[original.Table] = original
+	}
+	return e
+}
+
+// Prepare reads the raft tables, sets the State of each original file, and sets the Check of each table on a server. It changes
+// nothing, and needs neither quorum nor a running agent.
+func Prepare(ctx context.Context, revert *plan.Revert, postfix postcmd.Postfix, agent *client.Client) (*Export, error) {
+	e := newExport(revert, postfix)
 	var onServers []*plan.Table
 	for _, t := range revert.Tables {
 		if load.IsServerTable(t.Name) {
@@ -82,6 +95,7 @@ func Prepare(ctx context.Context, revert *plan.Revert, postfix postcmd.Postfix, 
 		if err := e.compareFile(ctx, t); err != nil {
 			return nil, err
 		}
+		e.adviseOnOtherWriter(t)
 	}
 	for _, t := range onServers {
 		e.testServer(ctx, t)
@@ -146,7 +160,7 @@ func (e *Export) replaceFiles(ctx context.Context, t *plan.Table, configDir stri
 		return err
 	}
 	// A revert is the way out of an emergency, so it continues if the agent's disk fails.
-	if err := adoptedfile.Store(e.revert.Observed.AgentDataDir()).AnnounceOwnWrite(t.RaftTable); err != nil {
+	if err := e.store().AnnounceOwnWrite(t.RaftTable); err != nil {
 		t.AddNote(fmt.Sprintf("the agent may merge the written file as an edit, and so make its temporary entries permanent: %v", err))
 	}
 	return e.writeFiles(ctx, t, databaseSuffix, configDir)

@@ -1,118 +1,134 @@
 package exporter
 
-// A revert overwrites an original file, such as /etc/postfix/virtual, with the entries of its raft table. Before that, it must find the lines
-// that the raft table has never received. For that, this file collects five versions of the entries. It changes nothing.
-//
-// For example, a key had the value ann. Somebody changed it to bob in the text, and forgot postmap(1). The raft table now has eve:
-//
-//	text               bob    /etc/postfix/virtual
-//	database           ann    virtual.db, which postmap builds from the text, and which Postfix reads
-//	previousDatabase   ann    virtual.db as it was when the agent last merged the file into the raft table, or else at the migration
-//	base               ann    what the raft table has received from the file so far
-//	raftTable          eve    what the revert is about to write
-//
-// A site can also have a bare database, which a program fills without a text. Its text counts as empty.
+// This file reads what an original file has, and what its raft table has received from it. Package filemerge defines the terms version and
+// base. Nothing is changed here.
 
 import (
 	"context"
+	"fmt"
 
 	"postraft/dict"
+	"postraft/dict/pattern"
+	"postraft/fsm"
 	"postraft/fsm/packed"
 	"postraft/ops/adopt/adoptedfile"
+	"postraft/ops/adopt/filemerge"
 	"postraft/ops/adopt/internal/load"
 	"postraft/ops/adopt/internal/plan"
 	"postraft/ops/api"
+	"postraft/ops/tables/threeway"
 )
 
-// fileVersions has the five versions of one table. It is not for the types cidr, regexp and pcre.
+// fileVersions has the entries of one original table. A field is nil if it is unknown, or if its file is missing or unreadable.
 type fileVersions struct {
-	text             *packed.Table
-	database         databaseFile
-	previousDatabase *packed.Table // nil if it is unknown
-	base             *packed.Table // nil if it is unknown
-	raftTable        *packed.Table
+	tableType string // of the raft table
+	isAliases bool   // the file has the format of aliases(5)
 
-	// mergeInput is the input for a three-way merge of the text into the raft table. It is zero for a bare database.
-	mergeInput adoptedfile.MergeInput
+	text    *packed.Table
+	version *packed.Table // what Postfix would obey; it differs from the text after "postmap -i" or a forgotten postmap
+	base    *packed.Table
+	oldText *packed.Table // see filemerge.Input
 }
 
-// A databaseFile is what Postfix would read of an original table.
-type databaseFile struct {
-	entries            *packed.Table
-	isSeparateFromText bool // false for the type texthash, for which Postfix reads the text itself
-	isNewerThanText    bool // as after "postmap -i"
-	hasUnmergedKeys    bool // the agent has seen a change that it does not merge, such as one by "postmap -d"
-	hasAliases         bool // postalias(1) builds it, and not postmap(1)
-}
-
-// readVersions collects the versions of a table. A missing or unreadable text is an error, except for a bare database.
-func (e *Export) readVersions(ctx context.Context, planned *plan.Table, raftTable *packed.Table) (fileVersions, error) {
-	fileRecord := e.trackedOriginal(planned) // what the agent has saved about the file
-	lastMerge := e.savedMergeState(fileRecord)
-	database := e.readDatabase(ctx, planned.Name, fileRecord)
-
-	isBareDatabase := fileRecord.Database != "" // The agent sets this field only where there is no text.
-	if isBareDatabase {
-		return versionsOfBareDatabase(database, lastMerge.Base, raftTable), nil
+// readVersions reads the files of a table, and what the agent has stored about them.
+func (e *Export) readVersions(ctx context.Context, t *plan.Table, raftTable *fsm.Table) fileVersions {
+	original := e.trackedOriginal(t)
+	file := fileVersions{
+		tableType: raftTable.Type,
+		isAliases: original.Type == dict.TypeAliases,
+		oldText:   e.store().OldText(original),
+	}
+	if loaded, err := e.loadTable(ctx, t, e.nameOfVersion(t)); err == nil {
+		file.version = tableOfSource(loaded)
+		file.isAliases = loaded.Aliases
 	}
 
-	text, err := e.readText(planned.Name, database)
-	if err != nil {
-		return fileVersions{}, err
+	text := api.AdoptedFile{Path: t.Name.Map, Type: raftTable.Type, NoUTF8: !e.revert.Settings.UTF8()}
+	if file.isAliases {
+		text.Type = dict.TypeAliases
 	}
-	mergeInput := fileRecord.MergeInput(lastMerge, text)
-	mergeInput.Table = raftTable
-	mergeInput.TableType = dict.TypeHash
-	return fileVersions{
-		text:             text,
-		database:         database,
-		previousDatabase: e.readPreviousDatabase(fileRecord),
-		base:             mergeInput.Base,
-		raftTable:        raftTable,
-		mergeInput:       mergeInput,
-	}, nil
-}
-
-// versionsOfBareDatabase returns the versions of a table without a text.
-func versionsOfBareDatabase(database databaseFile, base, raftTable *packed.Table) fileVersions {
-	return fileVersions{
-		text:             new(packed.Table),
-		database:         database,
-		previousDatabase: base, // Every merge has taken its entries from the database.
-		base:             base,
-		raftTable:        raftTable,
+	if entries, err := adoptedfile.ReadEntries(text); err == nil {
+		file.text = entries
 	}
-}
 
-// withDatabaseAsBase returns the versions of a file whose raft table has received the entries that the database has now.
-func (v fileVersions) withDatabaseAsBase() fileVersions {
-	v.base = v.database.entries
-	v.mergeInput.MergeState = adoptedfile.MergeState{Base: v.base, PreviousFile: v.base}
-	return v
-}
-
-// readPreviousDatabase reads the copy of a database that the agent keeps in its data directory. It returns nil if there is none.
-func (e *Export) readPreviousDatabase(fileRecord adoptedfile.Original) *packed.Table {
-	store := adoptedfile.Store(e.revert.Observed.AgentDataDir())
-	return store.LastEffective(fileRecord)
-}
-
-// readDatabase reads a table as Postfix would. If Postfix cannot read it, the result has no entries, because no line has taken effect.
-func (e *Export) readDatabase(ctx context.Context, name dict.Name, fileRecord adoptedfile.Original) databaseFile {
-	database := databaseFile{
-		entries:            new(packed.Table),
-		isSeparateFromText: hasDatabase(name),
-		isNewerThanText:    !isTextNewer(name),
-		hasUnmergedKeys:    fileRecord.LastMerge.HasUnmergedKeys,
-		hasAliases:         fileRecord.Type == dict.TypeAliases,
+	file.base = e.readBase(original, raftTable, file.version)
+	if dict.IsPattern(raftTable.Type) && !e.revert.IsWatchedHere(t.RaftTable) { // The raft table gets all lines of a watched text.
+		file.text = withoutNoteComments(file.text, raftTable)
+		file.version = withoutNoteComments(file.version, raftTable)
 	}
+	return file
+}
+
+// readBase returns the base of a file, or nil if it is unknown.
+//
+// The agent makes a version the base without a merge at an upgrade, and whenever a revert has written it. The result lacks what the raft
+// table has not received for that reason, or a second run would delete the unmerged lines that the first has kept.
+func (e *Export) readBase(original adoptedfile.Original, raftTable *fsm.Table, version *packed.Table) *packed.Table {
+	base := version // A user other than root cannot read the stored base, but an unedited file still has it.
+	if !hasDigest(version, original.Digest) {
+		base = e.store().Base(original)
+	}
+	if base == nil {
+		return nil
+	}
+
+	var unreceived []string
+	for _, left := range original.Report.LeftOut.Keys {
+		if left.Reason == api.LeftOutOwnWrite || left.Reason == api.LeftOutUpgrade {
+			unreceived = append(unreceived, left.Key)
+		}
+	}
+	if len(unreceived) > 0 && original.Report.LeftOut.Unlisted > 0 {
+		// The list is incomplete, so any key that the table lacks may belong to it.
+		unreceived = append(unreceived, filemerge.Compare(raftTable.Type, raftTable.Permanent(), base).Added...)
+	}
+	if dict.IsPattern(raftTable.Type) && e.store().HasOwnWrite(original.Table) {
+		base = withoutOwnLines(base, raftTable, isBlankOrComment) // They have no key under which the agent could list them.
+	}
+	return withoutKeys(raftTable.Type, base, unreceived)
+}
+
+// nameOfVersion returns the table that has the present version of a file. After a move from hash to lmdb, virtual.db is abandoned, and
+// still has the entries that were deleted since.
+func (e *Export) nameOfVersion(t *plan.Table) dict.Name {
+	files, err := e.trackedOriginal(t).Locate()
+	if err != nil || files.Indexed.Type == "" || e.revert.IsWatchedHere(t.RaftTable) {
+		return t.Name
+	}
+	return files.Indexed
+}
+
+// loadTable reads one of the names of a table as Postfix would. It refuses an alias file that somebody has indexed with postmap(1), which
+// takes the colon for part of each name.
+func (e *Export) loadTable(ctx context.Context, t *plan.Table, name dict.Name) (*load.Source, error) {
 	loaded, err := load.Table(ctx, e.postfix, name, e.revert.Settings.UTF8())
 	if err != nil {
-		return database
+		return nil, err
 	}
-	database.entries = tableOfSource(loaded)
-	database.hasAliases = loaded.Aliases
-	return database
+	if hasDatabase(name) && !loaded.Aliases && e.trackedOriginal(t).Type == dict.TypeAliases {
+		return nil, fmt.Errorf("read %s: postalias has not built it", name)
+	}
+	return loaded, nil
+}
+
+// withoutKeys returns the other entries of a table, or the other rules of a pattern table.
+func withoutKeys(tableType string, entries *packed.Table, keys []string) *packed.Table {
+	if len(keys) == 0 {
+		return entries
+	}
+	if dict.IsPattern(tableType) {
+		return linesOfText(threeway.WithRulesFrom(tableType, pattern.Text(entries.All()), nil, keys))
+	}
+	editor := entries.Edit()
+	for _, key := range keys {
+		editor.Delete([]byte(key))
+	}
+	return editor.Table()
+}
+
+// hasDigest reports whether entries, which may be nil, have a digest.
+func hasDigest(entries *packed.Table, digest string) bool {
+	return entries != nil && entries.Digest().String() == digest
 }
 
 // hasDatabase reports whether Postfix reads a table from the output of postmap(1), and not from its text.
@@ -120,11 +136,15 @@ func hasDatabase(table dict.Name) bool {
 	return dict.DatabaseSuffix(table.Type) != ""
 }
 
-// readText reads the text of a table, in the format from which its database is built.
-func (e *Export) readText(name dict.Name, database databaseFile) (*packed.Table, error) {
-	file := api.AdoptedFile{Path: name.Map, Type: dict.TypeHash, NoUTF8: !e.revert.Settings.UTF8()}
-	if database.hasAliases {
-		file.Type = dict.TypeAliases
+func tableOfSource(source *load.Source) *packed.Table {
+	editor := new(packed.Table).Edit()
+	for key, value := range source.All {
+		editor.Put(key, value)
 	}
-	return adoptedfile.ReadEntries(file)
+	return editor.Table()
+}
+
+// linesOfText returns the entries of a pattern table, which are the lines of its text.
+func linesOfText(text []byte) *packed.Table {
+	return tableOfSource(&load.Source{All: pattern.Entries(text)})
 }

@@ -95,12 +95,8 @@ func newSingleExport(p *plan.Plan, original Original, wanted *contents) (*Export
 		IsAliasFile: original.IsAliasFile,
 		Uses:        usesInPlan(p, original.Name), // They say whether a new file must be private.
 	}
-	export := &Export{
-		revert:           &plan.Revert{Baseline: p.Baseline},
-		postfix:          postcmd.Commands(p.Settings.Dir()),
-		contents:         map[*plan.Table]*contents{target: wanted},
-		hasEntriesOnDisk: map[*plan.Table]bool{},
-	}
+	export := newExport(&plan.Revert{Baseline: p.Baseline}, postcmd.Commands(p.Settings.Dir()))
+	export.contents[target] = wanted
 	return export, target
 }
 

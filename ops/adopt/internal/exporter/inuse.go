@@ -1,27 +1,24 @@
 package exporter
 
-// A revert writes each raft table into its original file, such as /etc/postfix/virtual. Usually Postfix does not read that file until the
-// revert has ended. But it already does in two cases:
+// Usually Postfix does not read an original file until the revert has ended. But it already does in two cases:
 //
-//   - The agent watches the file, and imports each new version of it into the raft table.
 //   - main.cf names the file again, because a template or an interrupted revert has put it back.
+//   - The agent watches the file, and imports each new version of it into the raft table.
 //
-// Mail may then depend on recent edits of the file, so the revert must not overwrite them. It makes a three-way merge instead, as git does.
-// The merge base has the entries that the raft table has received from the file so far.
+// Mail may then depend on recent edits of the file, so the revert must not overwrite them.
 
 import (
 	"cmp"
-	"context"
 	"fmt"
 	"slices"
 
+	"postraft/dict"
 	"postraft/dict/tablefile"
-	"postraft/fsm"
 	"postraft/fsm/packed"
-	"postraft/ops/adopt/adoptedfile"
+	"postraft/ops/adopt/filemerge"
 	"postraft/ops/adopt/internal/baseline"
-	"postraft/ops/adopt/internal/load"
 	"postraft/ops/adopt/internal/plan"
+	"postraft/ops/postfix/catalog"
 )
 
 // isBackInUse reports whether main.cf or master.cf names an original table again. The plan lists each such place as a Drift.
@@ -29,57 +26,59 @@ func (e *Export) isBackInUse(t *plan.Table) bool {
 	return slices.ContainsFunc(e.revert.Drifts, func(drift baseline.Drift) bool { return drift.Table.Name == t.Name })
 }
 
-// entriesForFileInUse chooses what a file gets that Postfix already reads: the entries of the raft table, its own, or a merge of both.
-func (e *Export) entriesForFileInUse(ctx context.Context, t *plan.Table, raftTable *fsm.Table) *packed.Table {
-	inRaft := raftTable.Permanent() // Entries that expire are left out.
-	loaded, err := load.Table(ctx, e.postfix, t.Name, e.revert.Settings.UTF8())
-	if err != nil {
-		return inRaft // Postfix cannot read the file either, so no mail depends on its edits.
+// mergeVersion returns the entries of a raft table with the edits of a file that Postfix reads. A version that the agent would hold may be
+// an accident, and so only adds entries.
+func mergeVersion(t *plan.Table, file fileVersions, inTable *packed.Table) *packed.Table {
+	if file.version == nil {
+		return inTable // Postfix cannot read the file either, so no mail depends on its edits.
 	}
-	inFile := tableOfSource(loaded)
-	if e.awaitsImport(t, inFile) && inFile.Digest() != inRaft.Digest() {
-		t.AddAdvice(fmt.Sprintf("its watched file is newer than the raft table, and keeps its entries; to see what it lacks, run: "+
-			"postraft table diff %s %s", t.RaftTable, tablefile.ShellQuote(t.Name.Map)))
-		return inFile
+	if file.base == nil {
+		return withAdditions(file, inTable)
 	}
-	return e.mergeFileEdits(ctx, t, raftTable, inFile)
+	result := filemerge.MergeInFileOrder(filemerge.Input{
+		TableType: file.tableType,
+		HasLists:  file.isAliases || slices.ContainsFunc(t.Uses, holdsLists),
+		Base:      file.base,
+		Version:   file.version,
+		Table:     inTable,
+		OldText:   file.oldText,
+	})
+	readText := func() *packed.Table { return cmp.Or(file.text, new(packed.Table)) }
+	if result.Hold(filemerge.Surroundings{ReadText: readText}) != "" {
+		return withAdditions(file, inTable)
+	}
+	return result.Entries
 }
 
-// mergeFileEdits returns the entries of a raft table, plus the edits of its file. inFile has the entries that Postfix finds in the file.
-func (e *Export) mergeFileEdits(ctx context.Context, t *plan.Table, raftTable *fsm.Table, inFile *packed.Table) *packed.Table {
-	base := e.mergeBaseOf(t)
-	input := adoptedfile.MergeInput{
-		Base:         base,
-		PreviousFile: base, // The merge would skip an edit that PreviousFile already has, as too old.
-		File:         inFile,
-		Table:        raftTable.Permanent(),
-		TableType:    raftTable.Type,
-	}
-	if base != nil && hasDatabase(t.Name) {
-		// A database such as virtual.db can be older than the merge base. If its text is readable, the old entries can be recognized.
-		if versions, err := e.readVersions(ctx, t, input.Table); err == nil {
-			input.File = withDatabaseEdits(base, versions)
-		}
-	}
-	return adoptedfile.Decide(input).Entries
+func holdsLists(use *plan.Use) bool {
+	return catalog.Named(use.Parameter.Name).HoldsRecipientLists()
 }
 
-// mergeBaseOf returns the merge base that the agent has saved for a table, or nil if there is none.
-func (e *Export) mergeBaseOf(t *plan.Table) *packed.Table {
-	fileRecord := e.trackedOriginal(t)
-	if fileRecord.WasRemoved {
-		return nil // The file has been created anew, so the entries that it lacks are no deletions.
+// withAdditions returns the entries of a raft table, and those unmerged entries of a version whose keys it lacks.
+func withAdditions(file fileVersions, inTable *packed.Table) *packed.Table {
+	if dict.IsPattern(file.tableType) {
+		return withAddedRules(file, inTable)
 	}
-	return e.savedMergeState(fileRecord).Base
+	added, _ := file.unmergedEntries(file.version, inTable)
+	return withValues(inTable, added)
 }
 
-// awaitsImport reports whether the agent watches the file of a table, and has not imported these entries of it. If another node watches a
-// file too, the raft table may be the newer one.
-func (e *Export) awaitsImport(t *plan.Table, file *packed.Table) bool {
-	if !e.revert.IsWatchedHere(t.RaftTable) || len(e.revert.Observed.Agent.OtherWatchers(t.RaftTable)) > 0 {
-		return false
+// mergeWatched is mergeVersion for a watched file. The agent stores no base for such a file, but only the digest of its last import. So the
+// base is known only if it is the present version.
+func (e *Export) mergeWatched(t *plan.Table, file fileVersions, inTable *packed.Table) (entries, base *packed.Table) {
+	imported := cmp.Or(e.store().ImportedDigest(t.RaftTable), e.trackedOriginal(t).Digest)
+	if file.version == nil || hasDigest(file.version, imported) || file.version.Digest() == inTable.Digest() {
+		return inTable, file.version
 	}
-	imported := adoptedfile.Store(e.revert.Observed.AgentDataDir()).ImportedDigest(t.RaftTable)
-	lastKnown := cmp.Or(imported, e.trackedOriginal(t).Digest)
-	return lastKnown != "" && lastKnown != file.Digest().String()
+
+	// If another node watches a file too, the raft table may be the newer one.
+	if imported == "" || len(e.revert.Observed.Agent.OtherWatchers(t.RaftTable)) > 0 {
+		file.base = nil
+		return withAdditions(file, inTable), nil
+	}
+
+	// The import may have been refused. The program that writes the file knows best which entries exist.
+	t.AddAdvice(fmt.Sprintf("its watched file is newer than the raft table, and keeps its entries; to see what it lacks, run: "+
+		"postraft table diff %s %s", t.RaftTable, tablefile.ShellQuote(t.Name.Map)))
+	return file.version, file.version
 }

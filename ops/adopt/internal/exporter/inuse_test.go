@@ -40,96 +40,71 @@ func (c inUseCase) check(t *testing.T, p *plan.Revert, text string, postfix *ado
 func TestExport_DatabaseInUse(t *testing.T) {
 	t.Parallel()
 	agent := adopttest.Agent(t)
+	const fourKeys = "a 1\nb 1\nc 1\nk 1\n"
 	for name, test := range map[string]inUseCase{
 		"added": {
-			editedFile: editedFile{received: "a 1\n", text: "a 1\nk 1\n", table: "a 2\n"},
+			editedFile: editedFile{base: "a 1\n", text: "a 1\nk 1\n", table: "a 2\n"},
 			wantText:   "a 2\nk 1\n",
 			wantValue:  "1",
 		},
 		"deleted": {
-			editedFile: editedFile{received: "a 1\nk 1\n", text: "a 1\n", table: "a 2\nk 1\n"},
+			editedFile: editedFile{base: "a 1\nk 1\n", text: "a 1\n", table: "a 2\nk 1\n"},
 			wantText:   "a 2\n",
 		},
-		"created anew without a line": {
-			editedFile: editedFile{received: "a 1\nk 1\n", wasRemoved: true, text: "a 1\n", table: "a 1\nk 1\n"},
+		"changed in both": {
+			editedFile: editedFile{base: "k 1\n", text: "k 2\n", table: "k 3\n"},
+			wantText:   "k 2\n",
+			wantValue:  "2",
+		},
+		"list changed in both": {
+			editedFile: editedFile{base: "k ann\n", text: "k ann, bob\n", table: "k ann, eve\n"},
+			wantText:   "# not merged: k ann, bob\nk\tann, eve, bob\n",
+			wantValue:  "ann, eve, bob",
+		},
+		"has lost most keys": {
+			editedFile: editedFile{base: "a 1\nb 1\nk 1\n", text: "a 2\nnew 1\n", table: "a 1\nb 1\nk 1\n"},
+			wantText:   "# not merged: a 2\nnew 1\na\t1\nb\t1\nk\t1\n",
+			wantValue:  "1",
+		},
+		"interrupted postmap": {
+			editedFile: editedFile{base: fourKeys, built: "a 1\nb 1\n", text: fourKeys, table: fourKeys},
+			wantText:   fourKeys,
+			wantValue:  "1",
+		},
+		"text from before the migration": {
+			editedFile: editedFile{base: "a 1\nk 1\n", oldText: "a 1\n", text: "a 1\n", table: "a 1\nk 1\n"},
 			wantText:   "a 1\nk\t1\n",
 			wantValue:  "1",
 		},
 		"added without postmap": {
-			editedFile: editedFile{received: "a 1\n", built: "a 1\n", text: "a 1\nk 1\n", table: "a 2\n"},
+			editedFile: editedFile{base: "a 1\n", built: "a 1\n", text: "a 1\nk 1\n", table: "a 2\n"},
 			wantText:   "a 2\nk 1\n",
 		},
 		"changed without postmap": {
-			editedFile: editedFile{received: "k 1\n", built: "k 1\n", text: "k 2\n", table: "k 1\n"},
-			wantText:   "k 2\n",
+			editedFile: editedFile{base: "k 1\n", built: "k 1\n", text: "k 2\n", table: "k 1\n"},
+			wantText:   "# not merged: k 2\nk\t1\n",
 			wantValue:  "1",
 		},
 		"deleted without postmap": {
-			editedFile: editedFile{received: "a 1\nk 1\n", built: "a 1\nk 1\n", text: "a 1\n", table: "a 1\nk 1\n"},
+			editedFile: editedFile{base: "a 1\nk 1\n", built: "a 1\nk 1\n", text: "a 1\n", table: "a 1\nk 1\n"},
 			wantText:   "a 1\nk\t1\n",
 			wantValue:  "1",
 		},
 		"changed with postmap and again without": {
-			editedFile: editedFile{received: "k 1\n", lastBuilt: "k 1\n", built: "k 2\n", text: "k 3\n", table: "k 1\n"},
+			editedFile: editedFile{base: "k 1\n", built: "k 2\n", text: "k 3\n", table: "k 1\n"},
 			wantText:   "# not merged: k 3\nk\t2\n",
 			wantValue:  "2",
 		},
 		"postmap -i and then an edit of the text": {
-			editedFile: editedFile{received: "a 1\n", lastBuilt: "a 1\n", built: "a 1\nk 1\n", text: "a 1\nb 1\n", table: "a 1\n"},
+			editedFile: editedFile{base: "a 1\n", built: "a 1\nk 1\n", text: "a 1\nb 1\n", table: "a 1\n"},
 			wantText:   "a 1\nb 1\nk\t1\n",
 			wantValue:  "1",
 		},
 		"postmap -d": {
-			editedFile: editedFile{received: "a 1\nk 1\n", lastBuilt: "a 1\nk 1\n", built: "a 1\n", text: "a 1\nk 1\n", table: "a 1\nk 1\n"},
+			editedFile: editedFile{base: "a 1\nk 1\n", built: "a 1\n", text: "a 1\nk 1\n", table: "a 1\nk 1\n"},
 			wantText:   "a 1\n",
 		},
-		"postmap -d that the agent has seen": {
-			editedFile: editedFile{
-				received:        "a 1\nk 1\n",
-				lastBuilt:       "a 1\n",
-				hasUnmergedKeys: true,
-				built:           "a 1\n",
-				isBuiltLast:     true,
-				text:            "a 1\nk 1\n",
-				table:           "a 1\nk 1\n",
-			},
-			wantText: "a 1\n",
-		},
-		"merged without postmap after postmap -d of another key": {
-			editedFile: editedFile{
-				received:        "a 1\nc 1\nb 1\nk 1\n",
-				lastBuilt:       "a 1\nc 1\n",
-				hasUnmergedKeys: true,
-				built:           "a 1\nc 1\n",
-				text:            "a 1\nc 1\nb 1\nk 1\n",
-				table:           "a 1\nc 1\nb 1\nk 1\n",
-			},
-			wantText:  "a 1\nc 1\nb 1\nk 1\n",
-			wantValue: "1",
-		},
-		"merged without postmap": {
-			editedFile: editedFile{received: "a 1\nk 1\n", built: "a 1\n", text: "a 1\nk 1\n", table: "a 1\nk 1\n"},
-			wantText:   "a 1\nk 1\n",
-			wantValue:  "1",
-		},
-		"merged without postmap and then postmap -i of another key": {
-			editedFile: editedFile{
-				received:    "a 1\nk 1\n",
-				lastBuilt:   "a 1\n",
-				built:       "a 1\nnew 1\n",
-				isBuiltLast: true,
-				text:        "a 1\nk 1\n",
-				table:       "a 1\nk 1\n",
-			},
-			wantText:  "a 1\nk 1\nnew\t1\n",
-			wantValue: "1",
-		},
-		"database from between two merges": {
-			editedFile: editedFile{received: "k 3\n", lastBuilt: "k 1\n", built: "k 2\n", text: "k 3\n", table: "k 3\n"},
-			wantText:   "k 3\n",
-			wantValue:  "3",
-		},
-		"unknown merge base": {
+		"unknown base": {
 			editedFile: editedFile{built: "a 1\nk 1\n", text: "a 1\nb 1\n", table: "a 1\n"},
 			wantText:   "a 1\n# not merged: b 1\nk\t1\n",
 			wantValue:  "1",
@@ -145,13 +120,13 @@ func TestExport_DatabaseInUse(t *testing.T) {
 	}
 }
 
-// TestIsDatabaseEdit_AliasSpelling ensures that the blank which postalias(1) adds after a comma is no edit.
-func TestIsDatabaseEdit_AliasSpelling(t *testing.T) {
+// TestFindUnmergedLines_AliasSpelling ensures that the blank which postalias(1) adds after a comma is no edit.
+func TestFindUnmergedLines_AliasSpelling(t *testing.T) {
 	t.Parallel()
-	typed := entryValue{exists: true, text: "ann,bob", isAlias: true}
-	stored := entryValue{exists: true, text: "ann, bob", isAlias: true}
-	values := keyValues{base: typed, text: typed, database: stored, previousDatabase: stored}
-	adopttest.WantEqual(t, "whether the database has an edit", isDatabaseEdit(values), false)
+	stored := tableOf(map[string]string{"k": "ann, bob"})
+	file := fileVersions{isAliases: true, text: stored, version: stored, base: tableOf(nil)}
+	lines := findUnmergedLines(file, tableOf(map[string]string{"k": "ann,bob"}))
+	adopttest.WantEqual(t, "the number of comments", len(lines.commentedOut), 0)
 }
 
 // TestExport_TemporaryEntryOverEdit ensures that a temporary entry does not replace an address which only the file in use has.
@@ -159,7 +134,7 @@ func TestExport_TemporaryEntryOverEdit(t *testing.T) {
 	t.Parallel()
 	agent := adopttest.Agent(t)
 	postfix := adopttest.NewPostfix(t)
-	file := editedFile{received: "a 1\n", text: "a 1\nk@x.test own@y.test\n", table: "a 1\n", isInUse: true}
+	file := editedFile{base: "a 1\n", text: "a 1\nk@x.test own@y.test\n", table: "a 1\n", isInUse: true}
 	p := file.planRevert(t, agent, postfix)
 	adopttest.Must(t, agent.PutWithDetails(t.Context(), "t", []byte("k@x.test"), []byte("eve@y.test"), api.EntryDetails{Expires: "1d"}, true))
 
@@ -172,16 +147,16 @@ func TestExport_WatchedDatabase(t *testing.T) {
 	agent := adopttest.Agent(t)
 	for name, test := range map[string]inUseCase{
 		"added without postmap": {
-			editedFile: editedFile{received: "a 1\n", built: "a 1\n", text: "a 1\nk 1\n", table: "a 1\n"},
+			editedFile: editedFile{base: "a 1\n", built: "a 1\n", text: "a 1\nk 1\n", table: "a 1\n"},
 			wantText:   "a 1\nk 1\n",
 		},
 		"imported and then changed without postmap": {
-			editedFile: editedFile{received: "k 1\n", lastBuilt: "k 1\n", built: "k 2\n", text: "k 3\n", table: "k 2\n"},
-			wantText:   "k 3\n",
+			editedFile: editedFile{base: "k 1\n", built: "k 2\n", text: "k 3\n", table: "k 2\n"},
+			wantText:   "# not merged: k 3\nk\t2\n",
 			wantValue:  "2",
 		},
 		"imported and then changed in the cluster": {
-			editedFile: editedFile{received: "k 1\n", lastBuilt: "k 1\n", built: "k 2\n", text: "k 2\n", table: "k 3\n"},
+			editedFile: editedFile{base: "k 1\n", built: "k 2\n", text: "k 2\n", table: "k 3\n"},
 			wantText:   "k 3\n",
 			wantValue:  "3",
 		},
@@ -193,7 +168,7 @@ func TestExport_WatchedDatabase(t *testing.T) {
 			p.Observed.Files[p.Observed.Agent.AdoptFile] = []byte("watch_file = t=" + database + "\n")
 			imported, err := adoptedfile.ReadEntries(api.AdoptedFile{Path: postfix.Write("imported", test.built), Type: dict.TypeHash})
 			adopttest.Must(t, err)
-			digestPath := adoptedfile.Store(p.Observed.Agent.DataDir).ImportedDigestPath("t")
+			digestPath := storeOf(p).ImportedDigestPath("t")
 			adopttest.Must(t, os.WriteFile(digestPath, []byte(imported.Digest().String()), 0o600))
 
 			test.check(t, p, exportTwice(t, p, agent, postfix), postfix)

@@ -98,7 +98,7 @@ func (e *Export) permissionFactsOf(t *plan.Table, databasePath string) permissio
 		secretDefault:  secretPermissions(e.revert.Settings.Value("mail_owner")),
 	}
 
-	original := e.originalOf(t.RaftTable)
+	original := e.originals[t.RaftTable]
 	noted := original.CurrentPermissions()
 	hasAnyFile := facts.present != filePair{}
 	if isFileOf(original, t) {

@@ -9,7 +9,6 @@ import (
 
 	"postraft/dict"
 	"postraft/dict/maincf"
-	"postraft/fsm/packed"
 	"postraft/ops/adopt/adoptedfile"
 	"postraft/ops/adopt/internal/load"
 	"postraft/ops/adopt/internal/plan"
@@ -20,13 +19,10 @@ import (
 // This file decides what the file of an original table must contain when a migration is reverted, and whether it already does.
 // Nothing is written here.
 //
-// A file usually gets the permanent entries of its raft table, and keeps the lines which that table has never received (unmerged.go). The
+// A file gets the permanent entries of its raft table, and keeps the lines which that table has never received (unmerged.go). The
 // exceptions are files that Postfix reads at present, because mail may depend on what they have now:
 //
-//   - main.cf may name the file again already, for example because configuration management has overwritten the migrated main.cf. The
-//     plan calls that a Drift. Such a file keeps the edits that Postfix obeys (inuse.go).
-//   - A file that the agent watches stays as it is if its latest version has not been imported, for example because that was refused. The
-//     program that writes it knows best which entries exist.
+//   - A file that main.cf names again, or that the agent watches, keeps the edits that Postfix obeys (inuse.go).
 //   - An alias file that local(8) never stopped reading is not overwritten. The entries of the raft table go to a new file beside it,
 //     such as /etc/aliases.raft, so that both local(8) and the users of the raft table keep their answers.
 
@@ -41,50 +37,50 @@ func (e *Export) chooseContents(ctx context.Context, t *plan.Table) error {
 		return api.Errorf(api.BadData, "the raft table %s cannot become %s: it is of a different type", t.RaftTable, t.Name)
 	}
 
-	entries := raftTable.Permanent()
-	isWatched := e.revert.IsWatchedHere(t.RaftTable)
-	if e.isBackInUse(t) || isWatched {
-		entries = e.entriesForFileInUse(ctx, t, raftTable)
+	file := e.readVersions(ctx, t, raftTable)
+	inTable := raftTable.Permanent()
+	mayLoseLines := !e.isAliasFileInUse(t)
+	hasRules := dict.IsPattern(raftTable.Type)
+
+	entries := inTable
+	switch {
+	case e.revert.IsWatchedHere(t.RaftTable):
+		entries, file.base = e.mergeWatched(t, file, inTable)
+	case e.isBackInUse(t):
+		entries = mergeVersion(t, file, inTable)
+	case mayLoseLines && hasRules && file.version != nil && file.base != nil:
+		entries = withAddedRules(file, inTable)
+	}
+	if mayLoseLines && hasRules {
+		entries = withDisabledRules(t, file, entries)
 	}
 
-	// The raft table receives all lines of a watched text, and an alias file that is in use is not written.
-	isWatchedText := isWatched && !hasDatabase(t.Name)
-	mayLoseLines := !isWatchedText && !e.isAliasFileInUse(t)
-	if mayLoseLines && dict.IsPattern(raftTable.Type) {
-		entries = e.withUnmergedRules(t, raftTable, entries)
-	}
 	wanted := newContents(t.RaftTable, raftTable, entries)
 	wanted.keep(e.findNeededEntries(ctx, t.RaftTable, raftTable, entries))
+	if mayLoseLines && !hasRules {
+		wanted.keepUnmerged(findUnmergedLines(file, wanted.entries))
+	}
+	e.contents[t] = wanted
+
 	for _, note := range wanted.describeTemporaryEntries() {
 		t.AddNote(note)
 	}
-	if mayLoseLines && !dict.IsPattern(raftTable.Type) {
-		wanted.keepUnmerged(e.findUnmergedLines(ctx, t, wanted.entries))
+	if mayLoseLines {
+		adviseOnEntries(t, file, inTable, withValues(entries, wanted.unmerged.effective))
+		adviseOnIneffectiveLines(t, wanted.unmerged)
 	}
-	e.contents[t] = wanted
 	return nil
 }
 
-// savedMergeState returns the versions of an original file that the agent has saved. Those that it lacks are nil.
-func (e *Export) savedMergeState(original adoptedfile.Original) adoptedfile.MergeState {
-	return adoptedfile.Store(e.revert.Observed.AgentDataDir()).MergeState(original)
+// store returns the agent's data directory.
+func (e *Export) store() adoptedfile.Store {
+	return adoptedfile.Store(e.revert.Observed.AgentDataDir())
 }
 
 // trackedOriginal returns what the agent knows about the file of a table. It is zero if that is nothing, or cannot be read.
 func (e *Export) trackedOriginal(t *plan.Table) adoptedfile.Original {
-	if original := e.originalOf(t.RaftTable); isFileOf(original, t) {
+	if original := e.originals[t.RaftTable]; isFileOf(original, t) {
 		return original
-	}
-	return adoptedfile.Original{}
-}
-
-// originalOf returns what the agent knows about the file that a raft table has replaced, which a revert with --name does not write.
-func (e *Export) originalOf(raftTable string) adoptedfile.Original {
-	originals, _ := adoptedfile.Store(e.revert.Observed.AgentDataDir()).Originals()
-	for _, original := range originals {
-		if original.Table == raftTable {
-			return original
-		}
 	}
 	return adoptedfile.Original{}
 }
@@ -95,21 +91,6 @@ func isFileOf(original adoptedfile.Original, t *plan.Table) bool {
 		return database.Map == t.Name.Map
 	}
 	return original.Path == t.Name.Map
-}
-
-func tableOfSource(source *load.Source) *packed.Table {
-	editor := new(packed.Table).Edit()
-	for key, value := range source.All {
-		editor.Put(key, value)
-	}
-	return editor.Table()
-}
-
-// isTextNewer reports whether the text of a table was written after its database.
-func isTextNewer(table dict.Name) bool {
-	text, textErr := os.Stat(table.Map)
-	database, databaseErr := os.Stat(dbfile.FindFile(table.String()))
-	return textErr == nil && databaseErr == nil && text.ModTime().After(database.ModTime())
 }
 
 // compareFile compares an original table with the contents that it should get, and stores the outcome in t; see compareEntries. If it is
@@ -134,6 +115,17 @@ func (e *Export) compareFile(ctx context.Context, t *plan.Table) error {
 		t.MissingNotes = e.contents[t].countMissingNotes(t.Source)
 	}
 	return nil
+}
+
+// adviseOnOtherWriter says that a tool will overwrite a file which this run of the revert changes, or which an earlier one has changed.
+func (e *Export) adviseOnOtherWriter(t *plan.Table) {
+	if t.State == plan.Equal && !e.store().HasOwnWrite(t.RaftTable) {
+		return
+	}
+	if sign := e.revert.SignOfOtherWriter(t.Name.Map); sign != "" {
+		t.AddAdvice(fmt.Sprintf("another tool seems to write %s (%s), and its next run will erase the changes from the raft table; "+
+			"add them to that tool's repository or database first", t.Name.Map, sign))
+	}
 }
 
 // isBareDatabase reports whether an original table is a database without source text. It must not get one, because a panel such as Plesk
@@ -164,7 +156,7 @@ func lacksText(table dict.Name) bool {
 func (e *Export) compareEntries(ctx context.Context, t *plan.Table) error {
 	t.Source = nil
 	t.State = plan.Differs
-	current, err := load.Table(ctx, e.postfix, t.Name, e.revert.Settings.UTF8())
+	current, err := e.loadTable(ctx, t, t.Name)
 	if err != nil {
 		// The file is missing or unreadable, and will be replaced. The agent may remember its format.
 		if original := e.trackedOriginal(t); original.Type != "" {
@@ -184,7 +176,7 @@ func (e *Export) compareEntries(ctx context.Context, t *plan.Table) error {
 		return err
 	}
 	t.Source = current
-	t.Counts = e.contents[t].countChanges(differences)
+	t.Counts = e.contents[t].countChanges(current, differences)
 	if len(differences) == 0 {
 		t.State = plan.Equal
 	}

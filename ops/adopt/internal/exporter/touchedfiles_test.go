@@ -121,6 +121,22 @@ func TestExport_RestoresText(t *testing.T) {
 	}
 }
 
+// TestExport_AliasesIndexedByPostmap ensures that an alias file keeps its format after somebody has run the wrong command on it.
+func TestExport_AliasesIndexedByPostmap(t *testing.T) {
+	t.Parallel()
+	table := newMigratedTable(t, "alias_maps", 0o644)
+	table.postfix.Postmap("hash:" + table.text)
+
+	table.export(agentWithAnn(t), nil)
+
+	text, err := os.ReadFile(table.text)
+	adopttest.Must(t, err)
+	adopttest.WantEqual(t, "the text", string(text), "ann: 1\n")
+	value, _, err := table.postfix.Run.Lookup(t.Context(), "hash:"+table.text, "ann")
+	adopttest.Must(t, err)
+	adopttest.WantEqual(t, "the value", value, "1")
+}
+
 // TestExport_DeletedBareDatabase ensures that a table which had no text at its migration gets none, even if its database is gone too.
 func TestExport_DeletedBareDatabase(t *testing.T) {
 	t.Parallel()

@@ -1,99 +1,81 @@
 package exporter
 
-// A revert writes each raft table into its original file, such as /etc/postfix/virtual. That file may have unmerged lines, which the raft
-// table has never received: somebody has added them while the agent was down, or has forgotten postmap(1), for example.
+// The text of an original file gets every entry of its raft table, and loses those of the base that the table has lost. An entry that
+// differs from both is unmerged: somebody has added it while the agent was down, or has forgotten postmap(1), or its version is held. It
+// stays if the table lacks its key, and otherwise becomes a comment. In these examples, the text has the line "info@ bob":
 //
-// Invariant: a revert removes no unmerged line. The line gets the effect that it would have had with plain Postfix, unless that could undo a
-// newer change of the raft table. In these examples, the text has the line "info@ bob". The merge base is the value that the raft table has
-// last received from the file, and the database is virtual.db:
-//
-//	    merge base   database   raft table   outcome
-//	1   unknown      bob        eve          commentedOut, because nobody knows which value is newer
-//	2   ann          bob        eve          commentedOut, because the raft table wins a conflict
-//	3   ann          bob        ann          effective
-//	4   -            bob        -            effective
-//	5   ann          ann        ann          awaitingPostmap: the text keeps bob, and the database keeps ann
+//	base      indexed file   raft table   the line
+//	bob       bob            eve          gets the value eve
+//	bob       bob            -            is deleted
+//	-         bob            -            stays
+//	-         -              -            stays, but the indexed file does not get it until somebody runs postmap
+//	ann       any            ann or eve   becomes a comment
+//	unknown   any            - or eve     becomes a comment, because somebody may have deleted the key from the table
 
 import (
-	"slices"
+	"maps"
 
-	"postraft/ops/adopt/adoptedfile"
+	"postraft/fsm"
+	"postraft/fsm/packed"
+	"postraft/ops/adopt/internal/load"
 )
 
-// A lineOutcome says what a revert does with an unmerged line.
-type lineOutcome int
-
-const (
-	commentedOut    lineOutcome = iota // The line becomes a comment.
-	effective                          // The text and the database get the line.
-	awaitingPostmap                    // The text keeps the line, but the database does not get it.
-)
-
-// unmergedLines has the unmerged lines of one file, grouped by outcome. Each map has their values by key. The zero value has no lines.
+// unmergedLines has the unmerged entries of a table with fixed keys, grouped by outcome. Each map has their values by key.
 type unmergedLines struct {
+	effective       map[string][]byte // The text and the indexed file get them.
+	awaitingPostmap map[string][]byte // The text keeps them, but the indexed file does not get them.
 	commentedOut    map[string][]byte
-	effective       map[string][]byte
-	awaitingPostmap map[string][]byte
+	dropped         map[string][]byte // Only the indexed file has them, so they have no line that could become a comment.
 }
 
-// classifyLines finds the unmerged lines of a text, and groups them by outcome.
-func classifyLines(versions fileVersions) unmergedLines {
-	lines := unmergedLines{
-		commentedOut:    map[string][]byte{},
-		effective:       map[string][]byte{},
-		awaitingPostmap: map[string][]byte{},
+// findUnmergedLines returns the unmerged entries of a file that is to get the wanted ones.
+func findUnmergedLines(file fileVersions, wanted *packed.Table) unmergedLines {
+	var lines unmergedLines
+	lines.effective, lines.dropped = file.unmergedEntries(file.version, wanted)
+	lines.awaitingPostmap, lines.commentedOut = file.unmergedEntries(file.text, wanted)
+	if file.base == nil {
+		maps.Copy(lines.dropped, lines.effective)
+		maps.Copy(lines.commentedOut, lines.awaitingPostmap)
+		lines.effective = nil
+		lines.awaitingPostmap = nil
 	}
-	keys := versions.unmergedKeys(versions.text)
-	if len(keys) == 0 {
-		return lines
-	}
-	merge := adoptedfile.Decide(versions.mergeInput) // a three-way merge of the text into the raft table, in memory only
-	for _, key := range keys {
-		value := []byte(versions.valueIn(versions.text, key).text)
-		switch outcomeOfLine(versions, merge, key) {
-		case commentedOut:
-			lines.commentedOut[key] = value
-		case effective:
-			lines.effective[key] = value
-		case awaitingPostmap:
-			lines.awaitingPostmap[key] = value
-		}
-	}
+	maps.DeleteFunc(lines.awaitingPostmap, func(key string, value []byte) bool { return file.hasEntry(file.version, key, value) })
+	maps.DeleteFunc(lines.dropped, func(key string, value []byte) bool { return file.hasEntry(file.text, key, value) })
 	return lines
 }
 
-// outcomeOfLine decides about the unmerged line with a key. The row numbers refer to the examples above.
-func outcomeOfLine(versions fileVersions, merge adoptedfile.Decision, key string) lineOutcome {
-	if versions.base == nil {
-		return commentedOut // row 1
+// unmergedEntries returns those entries of the text or the version that neither the base nor a table has. added has those whose keys the
+// table lacks, and changed the others.
+func (f fileVersions) unmergedEntries(entries, table *packed.Table) (added, changed map[string][]byte) {
+	added = map[string][]byte{}
+	changed = map[string][]byte{}
+	if entries == nil {
+		return added, changed
 	}
-	if isFromForeignFile(merge, key) {
-		return commentedOut
+	for difference := range fsm.Diff(table, entries) {
+		key := string(difference.Key)
+		value := difference.New
+		if value == nil || f.hasEntry(f.base, key, value) || f.hasEntry(table, key, value) {
+			continue
+		}
+		if difference.Old == nil {
+			added[key] = value
+		} else {
+			changed[key] = value
+		}
 	}
-
-	values := versions.valuesOf(key)
-	mergedValue := versions.valueIn(merge.Entries, key)
-	winsMerge := mergedValue.matches(values.text)
-	if values.hasTableChanged() && !winsMerge {
-		return commentedOut // row 2
-	}
-
-	// A line also loses the merge if the agent has seen it before and has left it out, because mail has been delivered without it since.
-	// If the raft table lacks the key, even such a line overwrites nothing.
-	isSafe := winsMerge || !values.table.exists
-	hasPostmapRun := values.database.matches(values.text)
-	if hasPostmapRun && isSafe {
-		return effective // rows 3 and 4
-	}
-	if !versions.database.isSeparateFromText {
-		return commentedOut // With texthash, Postfix reads the text itself, so only a comment has no effect.
-	}
-	return awaitingPostmap // row 5
+	return added, changed
 }
 
-// isFromForeignFile reports whether the merge has skipped a key because the text seems to be another file altogether, such as the default
-// that a package upgrade has installed.
-func isFromForeignFile(merge adoptedfile.Decision, key string) bool {
-	_, isSkipped := slices.BinarySearch(merge.Skipped, key) // Skipped is sorted.
-	return isSkipped
+// hasEntry reports whether entries, which may be nil, have a value that was read from the file. Two spellings of an alias count as equal,
+// because postalias(1) stores "a,b" as "a, b".
+func (f fileVersions) hasEntry(entries *packed.Table, key string, stored []byte) bool {
+	if entries == nil {
+		return false
+	}
+	value, exists := entries.Get([]byte(key))
+	if !exists {
+		return false
+	}
+	return string(value) == string(stored) || f.isAliases && load.IsStoredAs(string(value), string(stored))
 }

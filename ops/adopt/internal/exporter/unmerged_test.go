@@ -8,8 +8,11 @@ import (
 	"time"
 
 	"postraft/dict"
+	"postraft/fsm/packed"
 	"postraft/ops/adopt/adoptedfile"
+	"postraft/ops/adopt/filemerge"
 	"postraft/ops/adopt/internal/adopttest"
+	"postraft/ops/adopt/internal/load"
 	"postraft/ops/adopt/internal/plan"
 	"postraft/ops/api"
 	"postraft/ops/client"
@@ -19,18 +22,13 @@ import (
 // An editedFile is the history of an original table, as source texts.
 type editedFile struct {
 	tableType string // empty means hash
-	received  string // the merge base; empty if the agent does not know it
-	previous  string // the text at the last merge, if that differs from received
+	base      string // empty if the agent does not know it
+	oldText   string // the text at the migration, if that has differed from the base
 	built     string // what postmap has last read, if that differs from text
-	lastBuilt string // the database at the agent's last merge; empty if the agent does not know it
 	text      string
 	table     string // the raft table
 
-	isBuiltLast bool // the database is newer than the text
-	isInUse     bool // main.cf names the file again
-	wasRemoved  bool // the file has been missing since the last merge
-
-	hasUnmergedKeys bool // the agent's last merge has left out a change that only the database has
+	isInUse bool // main.cf names the file again
 }
 
 // planRevert creates the file, the raft table and what the agent has saved, and plans their revert.
@@ -40,43 +38,63 @@ func (f editedFile) planRevert(t *testing.T, agent *client.Client, postfix *adop
 	if dict.IsPattern(tableType) {
 		file.Type = tableType
 	}
-	parse := func(text string) adoptedfile.MergeState {
+	parse := func(text string) *packed.Table {
 		entries, err := adoptedfile.ReadEntries(api.AdoptedFile{Path: postfix.Write("version", text), Type: file.Type})
 		adopttest.Must(t, err)
-		return adoptedfile.MergeState{Base: entries, PreviousFile: entries}
+		return entries
 	}
-	_, err := agent.Import(t.Context(), "t", tables.ImportOptions{Type: file.Type, Force: true}, parse(f.table).Base.All())
+	_, err := agent.Import(t.Context(), "t", tables.ImportOptions{Type: file.Type, Force: true}, parse(f.table).All())
 	adopttest.Must(t, err)
 
 	file.Path = postfix.Write("file", cmp.Or(f.built, f.text))
 	if tableType == dict.TypeHash {
-		postfix.Postmap("hash:" + file.Path)
+		file.IndexedAs = "hash:" + file.Path
+		postfix.Postmap(file.IndexedAs)
 	}
 	postfix.Write("file", f.text)
-	if tableType == dict.TypeHash && !f.isBuiltLast {
-		adopttest.Must(t, os.Chtimes(file.Path+".db", time.Time{}, time.Now().Add(-24*time.Hour)))
-	}
 
 	p := revert(t, tableType+":"+file.Path)
 	if f.isInUse {
 		p = revertOfFileInUse(t, tableType+":"+file.Path)
 	}
 	adopttest.AddAgent(t, p.Observed)
-	if f.received != "" {
-		saved := parse(f.received)
-		saved.PreviousFile = parse(cmp.Or(f.previous, f.received)).PreviousFile
-		store := adoptedfile.Store(p.Observed.Agent.DataDir)
-		adopttest.Must(t, store.Save("t", saved))
-		original := adoptedfile.Original{AdoptedFile: saved.Describe(file), WasRemoved: f.wasRemoved}
-		if f.lastBuilt != "" {
-			database := parse(f.lastBuilt).Base
-			adopttest.Must(t, store.SaveVersion("t", database.All()))
-			original.LastMerge.Digest = database.Digest().String()
-			original.LastMerge.HasUnmergedKeys = f.hasUnmergedKeys
+	if f.base != "" {
+		save := func(text string) (digest string) {
+			entries := parse(text)
+			adopttest.Must(t, storeOf(p).SaveVersion("t", entries.All()))
+			return entries.Digest().String()
 		}
-		adopttest.TrackOriginals(t, p.Observed, original)
+		file.Digest = save(f.base)
+		file.TextDigest = save(cmp.Or(f.oldText, f.base))
+		adopttest.TrackOriginals(t, p.Observed, adoptedfile.Original{AdoptedFile: file, HasBase: true})
 	}
 	return p
+}
+
+func storeOf(p *plan.Revert) adoptedfile.Store {
+	return adoptedfile.Store(p.Observed.Agent.DataDir)
+}
+
+// examineAsAgent lets the agent's code see the present version of the file, and requires that it would write nothing to the table.
+func examineAsAgent(t *testing.T, p *plan.Revert, agent *client.Client, postfix *adopttest.Postfix) {
+	t.Helper()
+	state, err := load.FetchState(t.Context(), agent)
+	adopttest.Must(t, err)
+	table, _ := state.Table("t")
+	tracker, err := adoptedfile.OpenTracker(storeOf(p), nil)
+	adopttest.Must(t, err)
+	request := adoptedfile.Request{
+		Reader:       adoptedfile.Reader{ConfigDir: postfix.Dir},
+		Table:        table,
+		Completeness: adoptedfile.Overdue,
+		Log:          filemerge.TableLog{State: state},
+	}
+	merge, err := tracker.Examine(t.Context(), tracker.Files["t"], request)
+	adopttest.Must(t, err)
+	if held := tracker.Files["t"].Held; merge != nil || held != nil {
+		t.Fatalf("the agent takes the file for an edit: %+v", held)
+	}
+	adopttest.Must(t, tracker.SaveAndTidy("t"))
 }
 
 // exportTwice exports a table, checks that a second run has nothing left to write, and returns the text of the file.
@@ -107,124 +125,100 @@ func TestExport_UnmergedLines(t *testing.T) {
 		wantNote  string
 	}{
 		"deleted from the table": {
-			editedFile: editedFile{received: "a 1\nk 1\n", text: "a 1\nk 1\n", table: "a 1\n"},
+			editedFile: editedFile{base: "a 1\nk 1\n", text: "a 1\nk 1\n", table: "a 1\n"},
 			wantText:   "a 1\n",
 		},
 		"added to both": {
-			editedFile: editedFile{received: "a 1\n", text: "a 1\nk 1\n", table: "a 2\nk 1\n"},
+			editedFile: editedFile{base: "a 1\n", text: "a 1\nk 1\n", table: "a 2\nk 1\n"},
 			wantText:   "a 2\nk 1\n",
 			wantValue:  "1",
 		},
 		"added": {
-			editedFile: editedFile{received: "a 1\n", text: "k 1\na 1\n", table: "a 2\n"},
+			editedFile: editedFile{base: "a 1\n", text: "k 1\na 1\n", table: "a 2\n"},
 			wantText:   "k 1\na 2\n",
 			wantValue:  "1",
 			wantNote:   `on this relay only: "k"`,
 		},
 		"changed": {
-			editedFile: editedFile{received: "a 1\nk 1\n", text: "a 1\nk 2\n", table: "a 2\nk 1\n"},
-			wantText:   "a 2\nk 2\n",
-			wantValue:  "2",
+			editedFile: editedFile{base: "a 1\nk 1\n", text: "a 1\nk 2\n", table: "a 2\nk 1\n"},
+			wantText:   "a 2\n# not merged: k 2\nk\t1\n",
+			wantValue:  "1",
+			wantNote:   `become comments: "k"`,
 		},
 		"added without postmap": {
-			editedFile: editedFile{received: "a 1\n", built: "a 1\n", text: "k 1\na 1\n", table: "a 2\n"},
+			editedFile: editedFile{base: "a 1\n", built: "a 1\n", text: "k 1\na 1\n", table: "a 2\n"},
 			wantText:   "k 1\na 2\n",
 			wantNote:   `after postmap or postalias: "k"`,
 		},
 		"changed without postmap": {
-			editedFile: editedFile{received: "k 1\n", built: "k 1\n", text: "k  2\n", table: "k 1\n"},
-			wantText:   "k  2\n",
+			editedFile: editedFile{base: "k 1\n", built: "k 1\n", text: "k  2\n", table: "k 1\n"},
+			wantText:   "# not merged: k  2\nk\t1\n",
 			wantValue:  "1",
+			wantNote:   `become comments: "k"`,
 		},
 		"deleted without postmap": {
-			editedFile: editedFile{received: "a 1\nk 1\n", built: "a 1\nk 1\n", text: "a 1\n", table: "a 1\nk 1\n"},
+			editedFile: editedFile{base: "a 1\nk 1\n", built: "a 1\nk 1\n", text: "a 1\n", table: "a 1\nk 1\n"},
 			wantText:   "a 1\nk\t1\n",
 			wantValue:  "1",
 			wantNote:   `gets them again: "k"`,
 		},
-		"dormant change": {
-			editedFile: editedFile{received: "k 1\n", previous: "k 2\n", text: "k 2\n", table: "k 1\n"},
-			wantText:   "k 2\n",
+		"added without an indexed file": {
+			editedFile: editedFile{tableType: "texthash", base: "a 1\n", text: "a 1\nk 1\n", table: "a 2\n"},
+			wantText:   "a 2\nk 1\n",
 			wantValue:  "1",
+			wantNote:   `on this relay only: "k"`,
 		},
-		"dormant addition": {
-			editedFile: editedFile{received: "a 1\n", previous: "a 1\nk 1\n", text: "a 1\nk 1\n", table: "a 1\n"},
-			wantText:   "a 1\nk 1\n",
-			wantValue:  "1",
-		},
-		"dormant change without a database": {
-			editedFile: editedFile{tableType: "texthash", received: "k 1\n", previous: "k 2\n", text: "k 2\n", table: "k 1\n"},
-			wantText:   "# not merged: k 2\nk\t1\n",
+		"only in the indexed file since the migration": {
+			editedFile: editedFile{base: "a 1\nk 1\n", oldText: "a 1\n", built: "a 1\nk 1\n", text: "a 1\n", table: "a 1\nk 1\n"},
+			wantText:   "a 1\nk\t1\n",
 			wantValue:  "1",
 		},
 		"conflict": {
-			editedFile: editedFile{received: "a 1\nk 1\n", text: "k 2,\n  4\na 1\n", table: "a 1\nk 3\n"},
+			editedFile: editedFile{base: "a 1\nk 1\n", text: "k 2,\n  4\na 1\n", table: "a 1\nk 3\n"},
 			wantText:   "# not merged: k 2,\n# not merged:   4\na 1\nk\t3\n",
 			wantValue:  "3",
 			wantNote:   `become comments: "k"`,
 		},
 		"conflict with a deletion": {
-			editedFile: editedFile{received: "a 1\nk 1\n", text: "a 1\nk 2\n", table: "a 1\n"},
-			wantText:   "a 1\n# not merged: k 2\n",
+			editedFile: editedFile{base: "a 1\nk 1\n", text: "a 1\nk 2\n", table: "a 1\n"},
+			wantText:   "a 1\nk 2\n",
+			wantValue:  "2",
+			wantNote:   `on this relay only: "k"`,
 		},
 		"default of a package": {
-			editedFile: editedFile{received: "a 1\nb 1\nk 1\n", text: "k 2\n", table: "a 1\nb 1\nk 1\n"},
+			editedFile: editedFile{base: "a 1\nb 1\nk 1\n", text: "k 2\n", table: "a 1\nb 1\nk 1\n"},
 			wantText:   "# not merged: k 2\na\t1\nb\t1\nk\t1\n",
 			wantValue:  "1",
 			wantNote:   `gets them again: "a", "b"`,
 		},
-		"unknown merge base": {
-			editedFile: editedFile{text: "a 1\nk 1\n", table: "a 1\n"},
+		"unknown base": {
+			editedFile: editedFile{built: "a 1\nb 1\nk 1\n", text: "a 1\nk 1\n", table: "a 1\n"},
 			wantText:   "a 1\n# not merged: k 1\n",
+			wantNote:   `only in its saved copy: "b"`,
 		},
 		"postmap -i": {
-			editedFile: editedFile{received: "a 1\n", built: "a 1\nk 1\n", isBuiltLast: true, text: "a 1\n", table: "a 1\n"},
+			editedFile: editedFile{base: "a 1\n", built: "a 1\nk 1\n", text: "a 1\n", table: "a 1\n"},
 			wantText:   "a 1\nk\t1\n",
 			wantValue:  "1",
+			wantNote:   `on this relay only: "k"`,
 		},
 		"postmap -i of an existing key": {
-			editedFile: editedFile{received: "k 1\n", lastBuilt: "k 1\n", built: "k 2\n", isBuiltLast: true, text: "k 1\n", table: "k 1\n"},
-			wantText:   "k 2\n",
-			wantValue:  "2",
+			editedFile: editedFile{base: "k 1\n", built: "k 2\n", text: "k 1\n", table: "k 1\n"},
+			wantText:   "k 1\n",
+			wantValue:  "1",
+			wantNote:   `only in its saved copy: "k"`,
 		},
-		"postmap -i after adopt has merged the text": {
-			editedFile: editedFile{
-				received:    "k 2\n",
-				lastBuilt:   "gone 1\nk 1\n",
-				built:       "gone 1\nk 1\nnew 1\n",
-				isBuiltLast: true,
-				text:        "k 2\n",
-				table:       "k 2\n",
-			},
-			wantText:  "k 2\nnew\t1\n",
-			wantValue: "2",
-			wantNote:  `only in its saved copy: "gone", "k"`,
+		"added with postmap and changed without": {
+			editedFile: editedFile{base: "a 1\n", built: "a 1\nk 1\n", text: "a 1\nk 2\n", table: "a 1\n"},
+			wantText:   "a 1\nk 2\n",
+			wantValue:  "1",
+			wantNote:   `after postmap or postalias: "k"`,
 		},
-		"postmap -i after postmap -d": {
-			editedFile: editedFile{
-				received:    "a 1\nb 1\n",
-				lastBuilt:   "a 1\nb 1\n",
-				built:       "a 1\nk 1\n",
-				isBuiltLast: true,
-				text:        "a 1\nb 1\n",
-				table:       "a 1\nb 1\n",
-			},
-			wantText:  "a 1\nb 1\nk\t1\n",
-			wantValue: "1",
-		},
-		"database from between two merges": {
-			editedFile: editedFile{received: "k 3\n", lastBuilt: "k 1\n", built: "k 2\n", isBuiltLast: true, text: "k 3\n", table: "k 3\n"},
-			wantText:   "k 3\n",
-			wantValue:  "3",
-		},
-		"changed database without a previous version": {
-			editedFile: editedFile{received: "k 2\n", built: "k 1\n", isBuiltLast: true, text: "k 2\n", table: "k 2\n"},
-			wantText:   "k 2\n",
-			wantValue:  "2",
-		},
-		"outdated database": {
-			editedFile: editedFile{received: "a 1\n", built: "a 1\nk 1\n", text: "a 1\n", table: "a 1\n"},
-			wantText:   "a 1\n",
+		"postmap -d": {
+			editedFile: editedFile{base: "a 1\nk 1\n", built: "a 1\n", text: "a 1\nk 1\n", table: "a 1\nk 1\n"},
+			wantText:   "a 1\nk 1\n",
+			wantValue:  "1",
+			wantNote:   `gets them again: "k"`,
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -236,10 +230,17 @@ func TestExport_UnmergedLines(t *testing.T) {
 			value, _, err := postfix.Run.Lookup(t.Context(), p.Tables[0].Name.String(), "k")
 			adopttest.Must(t, err)
 			adopttest.WantEqual(t, "the value", value, test.wantValue)
-			if notes := strings.Join(p.Tables[0].Notes, "\n"); !strings.Contains(notes, test.wantNote) {
-				t.Errorf("the notes lack %q:\n%s", test.wantNote, notes)
-			}
+			wantAdvice(t, p, test.wantNote)
 		})
+	}
+}
+
+// wantAdvice requires that the advice on the table contains a text, or that there is none if the text is empty.
+func wantAdvice(t *testing.T, p *plan.Revert, want string) {
+	t.Helper()
+	advice := strings.Join(p.Tables[0].Advice, "\n")
+	if !strings.Contains(advice, want) || want == "" && advice != "" {
+		t.Errorf("want the advice %q, got:\n%s", want, advice)
 	}
 }
 
@@ -247,34 +248,65 @@ func TestExport_UnmergedLines(t *testing.T) {
 func TestExport_UnmergedRules(t *testing.T) {
 	t.Parallel()
 	const first, second, added = "10.1.0.0/16 OK\n", "10.2.0.0/16 OK\n", "10.1.1.0/24 REJECT\n"
+	const changed, third = "10.1.0.0/16 HOLD\n", "10.3.0.0/16 OK\n"
+	const conditional = "if 10.1.2.0/24\n" + first + "endif\n"
+	agent := adopttest.Agent(t)
 	for name, test := range map[string]struct {
 		editedFile
 		wantText string
+		wantNote string
 	}{
 		"deleted from the table": {
-			editedFile: editedFile{received: first + second, text: first + second, table: first},
+			editedFile: editedFile{base: first + second, text: first + second, table: first},
 			wantText:   first,
 		},
 		"added": {
-			editedFile: editedFile{received: first, text: "# spam\n" + added + first, table: first + second},
+			editedFile: editedFile{base: first, text: "# spam\n" + added + first, table: first + second},
 			wantText:   "# spam\n" + added + first + second,
+			wantNote:   `on this relay only: "10.1.1.0/24"`,
+		},
+		"changed": {
+			editedFile: editedFile{base: first, text: added + changed, table: first},
+			wantText:   added + first + "# not merged: " + changed,
+			wantNote:   "become comments",
 		},
 		"conflict": {
-			editedFile: editedFile{received: first, text: "10.1.0.0/16 HOLD\n", table: "10.1.0.0/16 REJECT\n"},
-			wantText:   "10.1.0.0/16 REJECT\n# not merged: 10.1.0.0/16 HOLD\n",
+			editedFile: editedFile{base: first, text: changed, table: "10.1.0.0/16 REJECT\n"},
+			wantText:   "10.1.0.0/16 REJECT\n# not merged: " + changed,
+			wantNote:   "become comments",
 		},
-		"unknown merge base": {
+		"stub": {
+			editedFile: editedFile{base: "# ours\n" + first + second, text: "# stub\n", table: "# ours\n" + first + second},
+			wantText:   "# ours\n" + first + second + "# stub\n",
+			wantNote:   `gets them again: "10.1.0.0/16", "10.2.0.0/16"`,
+		},
+		"without its IF": {
+			editedFile: editedFile{base: conditional, text: first, table: conditional},
+			wantText:   conditional,
+			wantNote:   `gets them again: "10.1.0.0/16"`,
+		},
+		"unknown base": {
 			editedFile: editedFile{text: added + first, table: first},
 			wantText:   first + "# not merged: " + added,
+			wantNote:   "become comments",
+		},
+		"in use": {
+			editedFile: editedFile{base: first + second, text: changed, table: first + second + third, isInUse: true},
+			wantText:   changed + third,
+			wantNote:   `on this relay only: "10.1.0.0/16"`,
+		},
+		"in use after losing most rules": {
+			editedFile: editedFile{base: first + second + third, text: third, table: first + second + third, isInUse: true},
+			wantText:   first + second + third,
+			wantNote:   "gets them again",
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			agent := adopttest.Agent(t)
 			postfix := adopttest.NewPostfix(t)
 			test.tableType = dict.TypeCIDR
 			p := test.planRevert(t, agent, postfix)
 			adopttest.WantEqual(t, "the text", exportTwice(t, p, agent, postfix), test.wantText)
+			wantAdvice(t, p, test.wantNote)
 		})
 	}
 }
@@ -284,7 +316,7 @@ func TestExport_UnmergedRuleBesideNote(t *testing.T) {
 	t.Parallel()
 	agent := adopttest.Agent(t)
 	postfix := adopttest.NewPostfix(t)
-	file := editedFile{tableType: dict.TypeCIDR, received: "10.1.0.0/16 OK\n", text: "10.1.0.0/16 OK\n10.3.0.0/16 OK\n", table: "10.1.0.0/16 OK\n"}
+	file := editedFile{tableType: dict.TypeCIDR, base: "10.1.0.0/16 OK\n", text: "10.1.0.0/16 OK\n10.3.0.0/16 OK\n", table: "10.1.0.0/16 OK\n"}
 	p := file.planRevert(t, agent, postfix)
 	adopttest.Must(t, agent.PutWithDetails(t.Context(), "t", []byte("10.2.0.0/16"), []byte("OK"), api.EntryDetails{Note: new("ticket 1")}, false))
 
@@ -295,18 +327,56 @@ func TestExport_UnmergedRuleBesideNote(t *testing.T) {
 	}
 }
 
-// TestExport_AnnouncesWrite ensures that the agent would not merge a file that a revert has written.
-func TestExport_AnnouncesWrite(t *testing.T) {
+// TestExport_AfterAgentHasSeenIt ensures that the agent does not merge a file that a revert has written, and that the next run of the
+// revert still keeps the unmerged lines.
+func TestExport_AfterAgentHasSeenIt(t *testing.T) {
+	t.Parallel()
+	for name, file := range map[string]editedFile{
+		"keys": {base: "a 1\n", text: "a 3\nk 1\n", table: "a 2\n"},
+		"rules": {
+			tableType: dict.TypeCIDR,
+			base:      "10.1.0.0/16 OK\n",
+			text:      "# spam\n10.1.1.0/24 REJECT\n\n10.1.0.0/16 HOLD\n",
+			table:     "10.1.0.0/16 OK\n10.2.0.0/16 OK\n",
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			agent := adopttest.Agent(t)
+			postfix := adopttest.NewPostfix(t)
+			p := file.planRevert(t, agent, postfix)
+			first := exportTwice(t, p, agent, postfix)
+
+			examineAsAgent(t, p, agent, postfix)
+
+			adopttest.WantEqual(t, "the text", exportTwice(t, p, agent, postfix), first)
+		})
+	}
+}
+
+// TestExport_IncompleteLeftOutKeys ensures that an unmerged line stays even if the agent has had too many to list them all.
+func TestExport_IncompleteLeftOutKeys(t *testing.T) {
 	t.Parallel()
 	agent := adopttest.Agent(t)
 	postfix := adopttest.NewPostfix(t)
-	p := editedFile{received: "a 1\n", text: "a 1\n", table: "a 2\n"}.planRevert(t, agent, postfix)
-	tracker, err := adoptedfile.OpenTracker(adoptedfile.Store(p.Observed.Agent.DataDir), nil)
+	const text = "a 1\nlisted 1\nunlisted 1\n"
+	p := editedFile{base: text, text: text, table: "a 1\n"}.planRevert(t, agent, postfix)
+	originals, err := storeOf(p).Originals()
 	adopttest.Must(t, err)
-	tracker.CheckWriters = func(...string) error { return nil }
-	original := tracker.Files["t"].Original
+	originals[0].Report.LeftOut = api.LeftOutKeys{Keys: []api.LeftOutKey{{Key: "listed", Reason: api.LeftOutUpgrade}}, Unlisted: 1}
+	adopttest.TrackOriginals(t, p.Observed, originals...)
 
-	adopttest.WantEqual(t, "whether an edit before the revert is merged", tracker.MayMerge(original), true)
-	exportTwice(t, p, agent, postfix)
-	adopttest.WantEqual(t, "whether the written file is merged", tracker.MayMerge(original), false)
+	adopttest.WantEqual(t, "the text", exportTwice(t, p, agent, postfix), text)
+}
+
+// TestExport_AbandonedIndexedFile ensures that a deleted entry does not return from the indexed file of a type that the site has left.
+func TestExport_AbandonedIndexedFile(t *testing.T) {
+	t.Parallel()
+	agent := adopttest.Agent(t)
+	postfix := adopttest.NewPostfix(t)
+	p := editedFile{base: "a 1\n", built: "a 1\ngone 1\n", text: "a 1\n", table: "a 1\n"}.planRevert(t, agent, postfix)
+	path := p.Tables[0].Name.Map
+	adopttest.Must(t, os.Chtimes(path+".db", time.Time{}, time.Now().Add(-24*time.Hour)))
+	postfix.Postmap("lmdb:" + path)
+
+	adopttest.WantEqual(t, "the text", exportTwice(t, p, agent, postfix), "a 1\n")
 }

@@ -1,67 +1,64 @@
 package exporter
 
-// A revert writes a raft table into its original file, such as /etc/postfix/virtual. This file collects what that file has beyond the raft
-// table, from its text (unmerged.go) and from its database (unmergeddatabase.go).
-//
-// Invariant: the operator gets a note about each such entry, because this relay may afterwards answer differently from the others.
+// The operator is told of each entry in which a file and its raft table have disagreed, because this relay may afterwards answer
+// differently from the others. The notes quote only keys, because a value may be a password.
 
 import (
-	"context"
 	"fmt"
 	"maps"
 	"slices"
 
 	"postraft/fsm/packed"
+	"postraft/ops/adopt/filemerge"
 	"postraft/ops/adopt/internal/plan"
 	"postraft/ops/adopt/verify"
 )
 
-// findUnmergedLines returns the unmerged lines of an original table with fixed keys, which is to get the given entries. It adds notes about
-// them to t.
-func (e *Export) findUnmergedLines(ctx context.Context, t *plan.Table, entries *packed.Table) unmergedLines {
-	versions, err := e.readVersions(ctx, t, entries)
-	if err != nil {
-		return unmergedLines{} // A text that is missing or unreadable has no lines to keep.
-	}
-	if e.revert.IsWatchedHere(t.RaftTable) {
-		versions = versions.withDatabaseAsBase() // The agent imports each version of a watched database, and saves no merge base for it.
-	}
-	lines := classifyLines(versions)
-	keptEntries, outdatedKeys := entriesOnlyInDatabase(versions)
-	maps.Copy(lines.effective, keptEntries)
-
-	noteKeys(t, "only the indexed file has these entries, which may be outdated, so they stay only in its saved copy", outdatedKeys)
-	noteKeys(t, "these lines have never reached the raft table, and take effect on this relay only", sortedKeys(lines.effective))
-	noteKeys(t, "these lines have never reached the raft table, and take effect only after postmap or postalias",
-		sortedKeys(lines.awaitingPostmap))
-	noteKeys(t, "these lines differ from the raft table, which may never have received them, so they become comments",
-		sortedKeys(lines.commentedOut))
-	noteKeys(t, "these entries were deleted from the file but not from the raft table, so the file gets them again", unmergedDeletions(versions))
-	return lines
+// adviseOnEntries names the keys or rules that only this relay will have, and those that its file gets again. wanted has the entries
+// that Postfix will find in the file, without the temporary ones.
+func adviseOnEntries(t *plan.Table, file fileVersions, inTable, wanted *packed.Table) {
+	own := filemerge.Compare(file.tableType, inTable, wanted)
+	adviseOnKeys(t, "these lines have never reached the raft table, and take effect on this relay only", slices.Concat(own.Added, own.Changed))
+	adviseOnKeys(t, "these entries are missing from the file but not from the raft table, so the file gets them again", restoredKeys(file, wanted))
 }
 
-// unmergedDeletions returns the keys that the raft table has received from the file and still has, although the file has lost them.
-func unmergedDeletions(versions fileVersions) []string {
-	if versions.base == nil {
+// adviseOnIneffectiveLines names the unmerged entries that Postfix will not find.
+func adviseOnIneffectiveLines(t *plan.Table, lines unmergedLines) {
+	adviseOnKeys(t, "these lines have never reached the raft table, and take effect only after postmap or postalias",
+		sortedKeys(lines.awaitingPostmap))
+	adviseOnKeys(t, "these lines differ from the raft table, which may never have received them, so they become comments",
+		sortedKeys(lines.commentedOut))
+	adviseOnKeys(t, "these entries differ from the raft table, and only the indexed file has them, so they stay only in its saved copy",
+		sortedKeys(lines.dropped))
+}
+
+// restoredKeys returns the keys of the base that a file has lost, and gets again.
+func restoredKeys(file fileVersions, wanted *packed.Table) []string {
+	if file.base == nil {
 		return nil
 	}
 	var keys []string
-	for key := range versions.base.All() {
-		_, isInText := versions.text.Get(key)
-		_, isInDatabase := versions.database.entries.Get(key)
-		_, isInTable := versions.raftTable.Get(key)
-		wasInText := versions.valueIn(versions.mergeInput.PreviousFile, string(key)).exists // A key from "postmap -i" never was.
-		if isInTable && !isInText && (wasInText || !isInDatabase) {
-			keys = append(keys, string(key))
+	for _, entries := range []*packed.Table{file.text, file.version} {
+		if entries != nil {
+			keys = append(keys, filemerge.Compare(file.tableType, file.base, entries).Deleted...)
 		}
 	}
-	return keys
+	if len(keys) == 0 {
+		return nil
+	}
+	wantedKeys := filemerge.KeysOf(file.tableType, wanted)
+	keys = slices.DeleteFunc(keys, func(key string) bool {
+		wasNeverInText := file.oldText != nil && !filemerge.ValueOf(file.oldText, key).Exists
+		return wasNeverInText || !filemerge.ValueOf(wantedKeys, key).Exists
+	})
+	slices.Sort(keys)
+	return slices.Compact(keys)
 }
 
-// noteKeys adds a note that lists some keys, unless there are none.
-func noteKeys(t *plan.Table, text string, keys []string) {
+// adviseOnKeys adds a note that lists some keys, unless there are none.
+func adviseOnKeys(t *plan.Table, text string, keys []string) {
 	if len(keys) > 0 {
-		t.AddNote(fmt.Sprintf("%s: %s", text, verify.Abridge(keys)))
+		t.AddAdvice(fmt.Sprintf("%s: %s", text, verify.Abridge(keys)))
 	}
 }
 
