@@ -2,14 +2,16 @@
 //
 // The command "postraft adopt" opens a Relay, and gets a Migration or a Revert from it. Each of the two lists the order of its methods.
 //
-// A migration edits files that people and other tools keep editing, so the agent continues to check the relay. Three packages below this
+// A migration edits files that people and other tools keep editing, so the agent continues to check the relay. These packages below this
 // one serve that purpose:
 //
 //	migration     the record of what the command has changed, and its comparison with main.cf and master.cf
-//	adoptedfile   the original files: which entries somebody has edited since the migration, and how to merge them
-//	adopted       the agent's monitor, which uses those two to report a difference that the command then repairs
+//	filemerge     what an edit of an original file changes in its raft table, as a pure function
+//	adoptedfile   the original files: reads their versions, and stores the one that was merged last
+//	adopted       the agent's monitor, which merges the edits, and reports a difference that the command then repairs
+//	mergeclient   asks the agent what has become of an edit, for this command and for "postraft merge"
 //
-// The command and the monitor share only migration and adoptedfile. The command reaches the agent through its API.
+// The command reaches the agent through its API, and merges no edit itself.
 //
 // A first migration, a repair and a revert take the same steps, which are the internal packages:
 //

@@ -80,7 +80,11 @@ func (m *Migration) Verified() []*Table {
 
 // inShownOrder returns some tables of the plan in the order of m.tables.
 func (m *Migration) inShownOrder(some []*plan.Table) []*plan.Table {
-	return slices.DeleteFunc(slices.Clone(m.tables), func(t *plan.Table) bool { return !slices.Contains(some, t) })
+	isWanted := map[*plan.Table]bool{}
+	for _, t := range some {
+		isWanted[t] = true
+	}
+	return slices.DeleteFunc(slices.Clone(m.tables), func(t *plan.Table) bool { return !isWanted[t] })
 }
 
 // TotalBytes returns the size of the content of all shared tables.
@@ -122,8 +126,8 @@ func (m *Migration) Verify(ctx context.Context, postfix postcmd.Postfix, agent *
 	return importer.Verify(ctx, m.Plan, postfix, agent)
 }
 
-// RecordOriginals tells the agent which files the verified tables came from, so that it can warn when one of them changes. It also writes
-// the .cf copies of SQL and LDAP tables, which the group of runDir can read.
+// RecordOriginals tells the agent which files the verified tables came from, so that it can merge their edits. It also writes the
+// .cf copies of SQL and LDAP tables, which the group of runDir can read.
 func (m *Migration) RecordOriginals(ctx context.Context, agent *client.Client, runDir string) error {
 	importer.RecordFiles(ctx, m.Plan, agent)
 	return importer.WriteCFCopies(m.Plan, runDir)

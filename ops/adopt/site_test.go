@@ -34,6 +34,7 @@ func inspect(t *testing.T, s adopttest.Site) *Relay {
 		HasLostRecord: s.HasLostRecord,
 	}
 	adopttest.AddAgent(t, host, s.RaftTables...)
+	host.Agent.Status.Leader = "mx1"
 	host.Agent.AgentPaths = migration.AgentPaths{
 		RunDir:     dir,
 		DataDir:    filepath.Join(dir, "data"),

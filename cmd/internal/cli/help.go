@@ -30,7 +30,7 @@ init" as root, or follow the example in "postraft agent --help" as any user.
 
 Exit codes:
   0   success
-  1   not found, differences found, or changed by somebody else
+  1   not found, differences found, changed by somebody else, or an edit is held
   64  usage error, or the operation was refused or not confirmed
   65  invalid input, or the table does not exist (1 in list, watch and table)
   69  the agent is unreachable

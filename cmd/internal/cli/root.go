@@ -17,6 +17,7 @@ import (
 	"postraft/cmd/internal/cli/entrycmd"
 	"postraft/cmd/internal/cli/hint"
 	"postraft/cmd/internal/cli/keyringcmd"
+	"postraft/cmd/internal/cli/mergecmd"
 	"postraft/cmd/internal/cli/snapshotcmd"
 	"postraft/cmd/internal/cli/sourcecmd"
 	"postraft/cmd/internal/cli/statuscmd"
@@ -102,6 +103,7 @@ First steps:
 	)
 	addGroup(root, "postfix", "Postfix:",
 		adoptcmd.New(a),
+		mergecmd.New(a),
 		checkcmd.NewCheck(a),
 		checkcmd.NewRoute(a),
 	)

@@ -106,7 +106,7 @@ configurations of Postfix and the agent. If a step fails, it restores both confi
 only connects Postfix to the agent.
 
 You can keep editing a migrated file that only root can write. After postmap, the agent merges the edited keys into the raft table, on
-all relays. To keep a table on this relay alone, specify it with --except.
+all relays; "postraft merge" says what has become of an edit. To keep a table on this relay alone, specify it with --except.
 
 If another program generates a table, such as a mailing list manager or a hosting control panel, specify it with --watch. Postfix
 then keeps reading the file on this host, and the agent publishes each change for the other relays. If a file seems to be generated,
@@ -114,8 +114,8 @@ then keeps reading the file on this host, and the agent publishes each change fo
 a file that people edit: it first writes the table's changes into that file.
 
 Repeating --apply repairs the relay: it restores the settings that a configuration management tool has overwritten in main.cf,
-master.cf or postraft.cf. It also merges the edits of original files that the agent has left out. --lines template prints
-the settings that the tool's templates need.
+master.cf or postraft.cf. It warns of the edits of original files that the agent has not merged. With --repair, and without --keep, it
+also shows the versions that the agent holds, and merges them. --lines template prints the settings that the tool's templates need.
 
 --leave reverts the migration. It writes the current entries and their notes into the original files, and keeps their previous content
 under another name. Temporary entries are left out, unless Postfix would reject an address without them. Without a quorum or an agent,
@@ -148,7 +148,7 @@ func (c *adoptCommand) addFlags(cmd *cobra.Command) {
 	flags.BoolVar(&c.options.Replace, "replace", false, "overwrite existing raft tables whose entries differ, on all relays")
 	flags.BoolVar(&c.options.Keep, "keep", false, "use existing raft tables as they are, even if they lack entries of this host")
 	flags.BoolVar(&c.apply, "apply", false, "migrate this relay completely: also edit and reload the configurations")
-	flags.BoolVar(&c.options.Repair, "repair", false, "with --apply, only repair the earlier migration, and migrate no further tables")
+	flags.BoolVar(&c.options.Repair, "repair", false, "with --apply, migrate no further tables, and merge held edits unless --keep is given")
 	flags.StringVar(&c.options.MirrorDir, "mirror-dir", "", "with --apply, the `directory` for mirrors (default /var/lib/postraft-mirrors)")
 	flags.BoolVar(&c.options.NoMirrors, "no-mirrors", false, "with --apply, set up no mirrors")
 	flags.DurationVar(&c.wait, "wait", time.Minute, "with --apply, how long to wait for sessions that use the previous tables")

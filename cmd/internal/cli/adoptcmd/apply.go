@@ -137,7 +137,7 @@ func (c *adoptCommand) importAndSwitch(ctx context.Context, m *migration) (*adop
 	if err != nil {
 		return nil, err
 	}
-	steps.LimitDiscardsTo(m.steps) // Somebody may have changed a table while the question was open.
+	steps.LimitMergesTo(m.steps) // Somebody may have changed a file while the question was open.
 	m.steps = steps
 	outcome, err := m.Apply(ctx, steps)
 	if err != nil {

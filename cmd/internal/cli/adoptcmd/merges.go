@@ -1,13 +1,14 @@
 package adoptcmd
 
-// A merge carries the edit of an original file over to its raft table, and so changes all relays. It may happen in an unattended run, so its
-// keys and its undo are printed in every form of output, and also if the run fails afterwards.
+// A repair can merge a held version of an original file, and --watch can let a file overwrite its raft table. Either changes all relays, and
+// may happen in an unattended run. So its keys and its undo are printed in every form of output, and also if the run fails afterwards.
 
 import (
 	"fmt"
 	"strings"
 
 	"postraft/ops/adopt"
+	"postraft/ops/api"
 )
 
 // A merge is one change that a run has made to a raft table.
@@ -17,11 +18,7 @@ type merge struct {
 	Index uint64 `json:"index"` // of the change in the Raft log; merges that were committed together share it
 	Undo  string `json:"undo"`  // the command that reverts the change
 
-	// These are complete lists of keys, or of the patterns of rules.
-	Added   []string `json:"added,omitempty"`
-	Changed []string `json:"changed,omitempty"`
-	Deleted []string `json:"deleted,omitempty"`
-
+	api.KeyChanges
 	keyLines []string // the same for people
 }
 
@@ -39,9 +36,6 @@ func migrationQuestion(m *migration) string {
 		return "Migrate this relay now?"
 	}
 	question := "Merge these edits for all relays"
-	if steps.DiscardsEdits() {
-		question += ", except those in conflict, which are discarded"
-	}
 	if steps.ChangesConfiguration() || len(m.Shared()) > 0 {
 		question += ", and change the configuration of this relay"
 	}
@@ -51,14 +45,12 @@ func migrationQuestion(m *migration) string {
 // reportMerge prints a merge at once, unless the output is JSON, which lists the merges at the end.
 func (c *adoptCommand) reportMerge(merged adopt.Merge) {
 	done := merge{
-		File:     merged.Path,
-		Table:    merged.Table,
-		Index:    merged.Index,
-		Undo:     c.UndoByIndex(merged.Index).String(),
-		Added:    merged.Added,
-		Changed:  merged.Changed,
-		Deleted:  merged.Deleted,
-		keyLines: merged.KeyLines,
+		File:       merged.Path,
+		Table:      merged.Table,
+		Index:      merged.Index,
+		Undo:       c.UndoByIndex(merged.Index).String(),
+		KeyChanges: merged.KeyChanges,
+		keyLines:   merged.KeyLines,
 	}
 	c.merges = append(c.merges, done)
 	if !c.JSON {

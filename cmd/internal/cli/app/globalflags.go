@@ -38,7 +38,7 @@ func (a *App) AddGlobalFlags(flags *pflag.FlagSet) {
 	flags.StringVar(&a.fingerprint, "api-fingerprint", a.Getenv(fingerprintVariable),
 		"`SHA256` fingerprint of the certificate of --api, as shown by status --verbose there (default: trust this host's CAs)")
 	flags.DurationVar(&a.Timeout, "timeout", defaultTimeout,
-		"how long to wait; by default, init, checks, large imports and restores get more time")
+		"how long to wait; by default, init, checks, merges, large imports and restores get more time")
 	flags.BoolVar(&a.JSON, "json", false,
 		"print the result as one JSON document")
 }

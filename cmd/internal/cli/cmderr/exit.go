@@ -22,6 +22,7 @@ type SilentExit int
 const (
 	ErrNotFound  SilentExit = api.ExitNotFound
 	ErrDifferent SilentExit = api.ExitNotFound
+	ErrHeld      SilentExit = api.ExitNotFound
 	ErrUnhealthy SilentExit = api.ExitNotFound
 	ErrUndecided SilentExit = api.ExitTempFail
 )

@@ -35,6 +35,7 @@ var Conflicts = map[string][]Conflict{
 		{Flag: "consistent", Others: []string{"local"}, Reason: "--consistent needs the leader, and --local does not contact it"},
 		{Flag: "consistent", Others: []string{"explain"}, Reason: "--explain also answers without a leader, and shows the age of the data"},
 	},
+	"merge":           {{Flag: "force", Others: []string{"discard"}, Reason: "either the file is right, or the table"}},
 	"table import":    {{Flag: "utf8", Others: []string{"no-utf8"}, Reason: "the keys of a table are either UTF-8 or plain bytes"}},
 	"table export":    exportConflicts,
 	"snapshot export": exportConflicts,

@@ -17,12 +17,8 @@ import (
 	"postraft/ops/api"
 )
 
-// handBackFiles writes the files before the switch, and returns notes about their backups. mergeErr is the result of merging the edits of
-// original files. No file is written after a failed merge, because that could overwrite the edit.
-func (r *Relay) handBackFiles(ctx context.Context, p *plan.Plan, handBacks []*importer.HandBack, mergeErr error) ([]string, error) {
-	if len(handBacks) > 0 && mergeErr != nil {
-		return nil, withHandBackContext(handBacks[0], mergeErr)
-	}
+// handBackFiles writes the files before the switch, and returns notes about their backups.
+func (r *Relay) handBackFiles(ctx context.Context, p *plan.Plan, handBacks []*importer.HandBack) ([]string, error) {
 	var notes []string
 	for _, handBack := range handBacks {
 		r.config.OnStage("write the raft table " + handBack.RaftTable + " into " + handBack.Original.Map)

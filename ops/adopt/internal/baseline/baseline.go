@@ -48,7 +48,7 @@ type Options struct {
 	Replace bool              // replace raft tables that have other entries
 	Keep    bool              // use raft tables that have other entries as they are, whatever their history
 	NoNotes bool              // do not take the comment directly above an entry as its note
-	Verbose bool              // list all keys of a merge, and the values of all conflicts
+	Verbose bool              // do not abridge the keys of a merge
 	Force   bool              // migrate generated files too; in a revert, switch Postfix to the original tables even if they fail verification
 
 	Mirrors []api.MirrorState // those that the agent has; nil if it was not asked

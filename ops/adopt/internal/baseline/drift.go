@@ -55,8 +55,8 @@ func (b *Baseline) driftsToRepair() []Drift {
 		return nil // The operator wants the originals to be imported again.
 	}
 	if !b.options.Apply {
-		// Somebody may have edited an original since its drift. Only --apply copies such edits to the raft table, so any other plan
-		// must compare the two tables again.
+		// Somebody may have edited an original since its drift. Only --apply reports the edits that the raft table lacks, so any other
+		// plan must compare the two tables again.
 		return nil
 	}
 	current := b.CurrentConfiguration(b.Observed.Agent.Status.Aliases)

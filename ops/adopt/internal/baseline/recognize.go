@@ -159,16 +159,25 @@ func (b *Baseline) recordAssignment(found migration.Assignment) {
 // recognizeOriginals records the files that Postfix reads although a raft table was migrated from them. One that the agent watches is
 // published, and any other has returned by accident.
 func (b *Baseline) recognizeOriginals() {
-	tables := b.Scan()
+	tablesByMap := map[string][]*usage.Found{}
+	for _, t := range b.Scan() {
+		tablesByMap[t.Name.Map] = append(tablesByMap[t.Name.Map], t)
+	}
 	originals, _ := adoptedfile.Store(b.Observed.Agent.DataDir).Originals() // Steps warns if the list cannot be read.
 	for _, original := range originals {
-		_, isWatched := b.WatchSettingOf(original.Table)
-		for _, t := range tables {
+		candidates := tablesByMap[original.Path]
+		if database, err := dict.ParseName(original.Database); err == nil {
+			candidates = slices.Concat(candidates, tablesByMap[database.Map])
+		}
+		for _, t := range candidates {
 			name := t.Name.String()
 			isSameFile := original.Path == t.Name.Map || original.Database == name
-			if isSameFile && isWatched {
+			if !isSameFile {
+				continue
+			}
+			if _, isWatched := b.WatchSettingOf(original.Table); isWatched {
 				b.Record.WatchedFiles[original.Table] = name
-			} else if isSameFile && !original.IsRetired {
+			} else if !original.IsRetired {
 				b.recordUses(t, original.Table)
 			}
 		}

@@ -82,15 +82,10 @@ func (s *Steps) ChangesConfiguration() bool {
 	return len(s.FrontEnd)+len(s.Change) > 0
 }
 
-// DiscardsEdits reports whether the steps end a conflict between an original file and its raft table, by discarding the file's value.
-func (s *Steps) DiscardsEdits() bool {
-	return s.OriginalEdits != nil && s.OriginalEdits.DiscardsValues()
-}
-
-// LimitDiscardsTo keeps each conflict open that the steps which the operator has confirmed have not shown.
-func (s *Steps) LimitDiscardsTo(confirmed *Steps) {
+// LimitMergesTo lets the steps merge only the held versions that are in the steps which the operator has confirmed.
+func (s *Steps) LimitMergesTo(confirmed *Steps) {
 	if s.OriginalEdits != nil && confirmed.OriginalEdits != nil {
-		s.OriginalEdits.LimitDiscardsTo(confirmed.OriginalEdits)
+		s.OriginalEdits.LimitMergesTo(confirmed.OriginalEdits)
 	}
 }
 

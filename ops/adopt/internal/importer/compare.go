@@ -38,12 +38,13 @@ func Compare(ctx context.Context, p *plan.Plan, agent *client.Client) error {
 	if err := compareSources(ctx, p, agent); err != nil {
 		return err
 	}
+	raftTables := &tableCache{agent: agent}
 	for _, t := range p.Shared() {
 		// A table whose SQL or LDAP query differs from the cluster's is reported for that, and its entries do not matter yet.
 		if t.State != plan.Differs || p.HasUnsettledSource(t) {
 			continue
 		}
-		onlyAdds, err := acceptAdditions(ctx, p, agent, t)
+		onlyAdds, err := acceptAdditions(ctx, p, raftTables, t)
 		if err != nil {
 			return fmt.Errorf("compare %s with the raft table %s: %w", t.Name, t.RaftTable, err)
 		}
@@ -79,14 +80,18 @@ func setStates(ctx context.Context, p *plan.Plan, agent *client.Client) error {
 	if err != nil {
 		return err
 	}
+	typeByName := map[string]string{}
+	for _, info := range list {
+		typeByName[info.Name] = info.Type
+	}
 	for _, t := range p.Shared() {
-		i := slices.IndexFunc(list, func(info fsm.TableInfo) bool { return info.Name == t.RaftTable })
+		presentType, exists := typeByName[t.RaftTable]
 		switch {
-		case i < 0:
+		case !exists:
 			t.State = plan.Absent
-		case list[i].Type != raftTypeOf(t):
+		case presentType != raftTypeOf(t):
 			t.State = plan.OtherType
-			t.Notes = append(t.Notes, fmt.Sprintf("the raft table %s is of type %s", t.RaftTable, list[i].Type))
+			t.Notes = append(t.Notes, fmt.Sprintf("the raft table %s is of type %s", t.RaftTable, presentType))
 		case t.SkipsEntries:
 			t.State = plan.Equal
 		case t.Source == nil:

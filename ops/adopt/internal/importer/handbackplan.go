@@ -6,7 +6,7 @@ package importer
 //	file      raft table   both, afterwards
 //	ann  1    ann  2       ann  2             changed with "postraft put"
 //	bob  1    -            -                  deleted with "postraft delete"
-//	eve  1    -            eve  1             added to the file, and merged into the raft table before the hand-back
+//	eve  1    -            eve  1             added to the file, and merged into the raft table by the agent
 //
 // Invariant: a hand-back overwrites no unmerged line, that is, no line that somebody has written and that the raft table has never received.
 //
@@ -17,6 +17,7 @@ package importer
 //  3. compareRestoredFile compares the file with the raft table. The result is to write it, to leave it alone, or to refuse the run.
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -50,7 +51,7 @@ const (
 	refuseRun
 )
 
-// A fileComparison says how a restored file differs from its raft table, once the edits of this run have been merged into that table.
+// A fileComparison says how a restored file differs from its raft table.
 type fileComparison struct {
 	sourceEntries     *packed.Table
 	tableEntries      *packed.Table
@@ -91,7 +92,7 @@ func (o *OriginalEdits) FindHandBacks(ctx context.Context, p *plan.Plan, files [
 			others = append(others, watched)
 			continue
 		}
-		file.kept, err = findKept.find(ctx, watched.Table, file.table, o.entriesAfterEdits(watched.Table, file.table))
+		file.kept, err = findKept.find(ctx, watched.Table, file.table, file.table.Permanent())
 		if err != nil {
 			return nil, nil, err
 		}
@@ -104,7 +105,7 @@ func (o *OriginalEdits) FindHandBacks(ctx context.Context, p *plan.Plan, files [
 			continue
 		}
 
-		comparison, err := o.compareRestoredFile(ctx, p, file)
+		comparison, err := o.compareRestoredFile(ctx, file)
 		if err != nil {
 			return nil, nil, err
 		}
@@ -116,7 +117,7 @@ func (o *OriginalEdits) FindHandBacks(ctx context.Context, p *plan.Plan, files [
 			o.Descriptions = append(o.Descriptions, o.describeHandBack(file, comparison)...)
 			handBacks = append(handBacks, o.newHandBack(file.name, file.source.AdoptedFile, comparison.sourceEntries, findKept))
 		case refuseRun:
-			return nil, nil, unmergedLinesError(file, comparison.unmergedLines)
+			return nil, nil, o.unmergedLinesError(file, comparison.unmergedLines)
 		}
 	}
 	return handBacks, others, nil
@@ -128,7 +129,7 @@ func (o *OriginalEdits) findRestoredFile(ctx context.Context, p *plan.Plan, watc
 	if err != nil || !p.IsNewlyWatched(watched.Table) {
 		return restoredFile{}, false, nil
 	}
-	table, err := fetchTable(ctx, o.agent, watched.Table)
+	table, err := o.tables.current(ctx, watched.Table)
 	if api.HasKind(err, api.NoTable) {
 		return restoredFile{}, false, nil // A raft table that was dropped has no entries to hand back.
 	}
@@ -138,19 +139,17 @@ func (o *OriginalEdits) findRestoredFile(ctx context.Context, p *plan.Plan, watc
 	file := restoredFile{
 		name:    name,
 		watched: watched,
-		source:  findSourceFile(o.store, name, watched),
+		source:  o.findSourceFile(name, watched),
 		table:   table,
 	}
 	return file, true, nil
 }
 
 // findSourceFile returns the file from which a watched file is built. It prefers the agent's record, which says what has been merged.
-func findSourceFile(store adoptedfile.Store, name dict.Name, watched api.AdoptedFile) adoptedfile.Original {
-	originals, _ := store.Originals() // After an error, no line of the file counts as merged.
-	for _, original := range originals {
-		if original.Table == watched.Table && (original.Path == name.Map || original.Database != "") {
-			return original
-		}
+func (o *OriginalEdits) findSourceFile(name dict.Name, watched api.AdoptedFile) adoptedfile.Original {
+	original, isTracked := o.originals[watched.Table]
+	if isTracked && (original.Path == name.Map || original.Database != "") {
+		return original
 	}
 	if _, err := fsutil.StatOf(name.Map); err != nil {
 		return adoptedfile.Original{AdoptedFile: watched} // A database without a source file is its own source.
@@ -170,49 +169,44 @@ func mayHandBack(p *plan.Plan, file restoredFile) bool {
 }
 
 // compareRestoredFile reads the source file and the database, and compares them with the raft table.
-func (o *OriginalEdits) compareRestoredFile(ctx context.Context, p *plan.Plan, file restoredFile) (fileComparison, error) {
+func (o *OriginalEdits) compareRestoredFile(ctx context.Context, file restoredFile) (fileComparison, error) {
 	sourceEntries, err := readEntriesIfExists(file.source.AdoptedFile)
 	if err != nil {
 		return fileComparison{}, api.Errorf(api.Config, "--watch %s: read %s: %v", file.watched.Table, file.name.Map, err)
 	}
-	tableEntries := load.WithKeptEntries(o.entriesAfterEdits(file.watched.Table, file.table), file.kept)
+	tableEntries := load.WithKeptEntries(file.table.Permanent(), file.kept)
 
 	// A database that is missing or damaged is no error, because the hand-back builds it again.
 	databaseEntries, err := adoptedfile.ReadOriginal(ctx, o.postfix, file.watched)
 	isDatabaseCurrent := err == nil && databaseEntries.Digest() == tableEntries.Digest()
 
-	facts := file.source.MergeInput(o.store.MergeState(file.source), sourceEntries)
-	facts.Table = tableEntries
-	facts.TableType = file.table.Type
-	facts.IsRepair = p.Options.Repair
 	comparison := fileComparison{
 		sourceEntries:     sourceEntries,
 		tableEntries:      tableEntries,
 		isDatabaseCurrent: isDatabaseCurrent,
 		hasKeptEntries:    len(file.kept) > 0,
-		unmergedLines:     findUnmergedLines(facts),
+		unmergedLines:     o.findUnmergedLines(file, sourceEntries, tableEntries),
 	}
 	return comparison, nil
 }
 
-// findUnmergedLines returns the keys or rules of a source file that differ both from its last import and from its raft table.
-func findUnmergedLines(facts adoptedfile.MergeInput) []string {
-	decision := adoptedfile.Decide(facts)
-	if facts.IsRepair && len(decision.Conflicts)+len(decision.Skipped) > 0 {
-		return nil // The plan of the repair shows these lines, and the operator agrees to discard them.
-	}
-	imported := facts.Base
-	if imported == nil {
-		imported = new(packed.Table)
-	}
+// findUnmergedLines returns the keys or rules of a source file that its raft table has never received. They differ from the table, and
+// either from the base too, or a merge has left them out and nobody has been shown that yet.
+func (o *OriginalEdits) findUnmergedLines(file restoredFile, inFile, inTable *packed.Table) []string {
+	base := cmp.Or(o.store.Base(file.source), new(packed.Table)) // Without a base, no line counts as merged.
 	isEdited := map[string]bool{}
-	for _, line := range linesOnlyIn(facts.TableType, facts.File, imported) {
+	for _, line := range linesOnlyIn(file.table.Type, inFile, base) {
 		isEdited[line] = true
 	}
 	var unmerged []string
-	for _, line := range linesOnlyIn(facts.TableType, facts.File, facts.Table) {
+	for _, line := range linesOnlyIn(file.table.Type, inFile, inTable) {
 		if isEdited[line] {
 			unmerged = append(unmerged, line)
+		}
+	}
+	for _, left := range file.source.Report.LeftOut.Keys {
+		if !left.IsDeleted && !isEdited[left.Key] {
+			unmerged = append(unmerged, left.Key)
 		}
 	}
 	return unmerged
@@ -227,15 +221,15 @@ func linesOnlyIn(tableType string, entries, other *packed.Table) []string {
 func (o *OriginalEdits) describeHandBack(file restoredFile, comparison fileComparison) []string {
 	changes := compareWithTable(file.table.Type, comparison.sourceEntries, comparison.tableEntries)
 	summary := fmt.Sprintf("the raft table %s back into %s, which keeps its comments: %s", file.source.Table, file.source.Path, changes.Counts())
-	return slices.Concat([]string{summary}, o.keyLines(changes), describeKeptEntries(file.kept))
+	return slices.Concat([]string{summary}, o.keyLines(withAllKeys(changes)), describeKeptEntries(file.kept))
 }
 
-func unmergedLinesError(file restoredFile, lines []string) error {
-	repair := "run the command with --repair"
+func (o *OriginalEdits) unmergedLinesError(file restoredFile, lines []string) error {
+	merge := "run: " + o.mergeCommand(file.name.Map)
 	if dict.DatabaseSuffix(file.name.Type) != "" {
-		repair = "rebuild the database with postmap or postalias, and " + repair
+		merge = "rebuild the database with postmap or postalias, and " + merge
 	}
-	return api.Errorf(api.BadData, "--watch %s: %s has lines that cannot be merged unattended, and that the raft table would overwrite: %s",
+	return api.Errorf(api.BadData, "--watch %s: %s has lines that were never merged, and that the raft table would overwrite: %s",
 		file.watched.Table, file.name.Map, verify.Abridge(lines)).
-		AdviseUnchanged("correct or remove those lines, and repeat the command; or, to review them, %s", repair)
+		AdviseUnchanged("remove those lines, or to merge them, %s; then repeat the command", merge)
 }

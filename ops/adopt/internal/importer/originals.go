@@ -1,8 +1,17 @@
 package importer
 
+// Postfix no longer reads an original after a migration, but people and tools keep editing it. RecordFiles, in record.go, tells the agent
+// which files were imported, and from then on the agent merges their edits. This file lists what is left for a repeated migration:
+//
+//	cfcopyupdates.go   a new password or query in the file of an SQL or LDAP table reaches the agent's .cf copy
+//	unmerged.go        the operator is warned of edits that the agent has not merged
+//	repair.go          --repair merges the versions that the agent holds
+//	republish.go       --watch lets a file overwrite its raft table, or creates that table again
+
 import (
 	"cmp"
 	"context"
+	"fmt"
 
 	"postraft/ops/adopt/adoptedfile"
 	"postraft/ops/adopt/internal/load"
@@ -13,51 +22,48 @@ import (
 	"postraft/proxy/postcmd"
 )
 
-// Postfix no longer reads an original after a migration, but people and tools keep editing it. This file keeps such edits from being lost:
-//
-//   - RecordFiles, in record.go, tells the agent which files were imported, so that it merges their edits.
-//   - FindOriginalEdits and Commit carry over, in a repeated migration, the edits that the agent has not merged.
-//
-// An edit is either a change of the entries in a table file (fileedits.go), or a new password or query in the file of an SQL or LDAP
-// table, of which the agent has a .cf copy (cfcopyupdates.go).
-
 // OriginalEdits has the edits of original files that the cluster lacks.
 type OriginalEdits struct {
 	Descriptions []string // what Commit will do, for the operator
-	Warnings     []string // the edits that it cannot carry over
+	Warnings     []string // the edits that it leaves as they are
 
 	postfix postcmd.Postfix
 	agent   *client.Client
+	tables  *tableCache
 	store   adoptedfile.Store
 	runDir  string // of the agent
 
-	isVerbose bool // the lists of keys are complete
+	maxKeys int // how many keys a list shows
 
-	cfCopyUpdates []cfCopyUpdate // for SQL and LDAP tables
-	fileEdits     []fileEdit     // for table files
-	lostTables    []lostTable    // for watched files; see losttables.go
+	originals map[string]adoptedfile.Original // the files that the agent tracks, by raft table
 
-	pendingRecords []fileRecord // for the files that need no merge
+	cfCopyUpdates []cfCopyUpdate
+	heldVersions  []heldVersion
+	overwrites    []overwrite
+	lostTables    []lostTable
 }
 
 // Progress has the functions with which Commit reports what it does.
 type Progress struct {
 	OnStep   func(name string)       // is called before each step
-	OnMerge  func(merge Merge)       // is called after an edit has changed its table; may be nil
+	OnMerge  func(merge Merge)       // is called after a file has changed its table; may be nil
 	OnReview func(review api.Review) // is called before that, with the warnings that a put would get; may be nil
+}
+
+// A Merge is the change that one file has made to its raft table.
+type Merge struct {
+	Path  string
+	Table string
+	Index uint64 // of the change in the Raft log; files that were merged together share it
+	api.KeyChanges
+
+	KeyLines []string // the KeyChanges as lines for the operator, such as: added: "ann", "bob"
 }
 
 // merge calls OnMerge, if there is one.
 func (p Progress) merge(merge Merge) {
 	if p.OnMerge != nil {
 		p.OnMerge(merge)
-	}
-}
-
-// warn passes warnings to OnReview, if there is one.
-func (p Progress) warn(warnings []string) {
-	if len(warnings) > 0 {
-		p.review(api.Review{Notices: warnings})
 	}
 }
 
@@ -68,42 +74,50 @@ func (p Progress) review(review api.Review) {
 	}
 }
 
-// FindOriginalEdits returns the edits for the tables that a relay uses according to the wanted record. It changes nothing.
+// FindOriginalEdits returns the edits for the tables that a relay uses according to the wanted record. It changes no table.
 func FindOriginalEdits(ctx context.Context, p *plan.Plan, wanted *migration.Record, agent *client.Client) (*OriginalEdits, error) {
-	edits := &OriginalEdits{
-		postfix: postcmd.Commands(p.Settings.Dir()),
-		agent:   agent.WithTimeout(load.TransferTimeout),
-		store:   adoptedfile.Store(p.Observed.Agent.DataDir),
-		runDir:  p.Observed.Agent.RunDir,
-
-		isVerbose: p.Options.Verbose,
-	}
+	edits := newOriginalEdits(p, agent)
 	edits.findFallbackUpdates(p)
-	if p.Options.Keep {
-		// With --keep, the raft tables must stay as they are. Both kinds of edits could change them: a new query does at the next sync.
-		edits.warnOfKeptEdits(ctx, p)
-		return edits, nil
+	if !p.Options.Keep {
+		// With --keep, the raft tables must stay as they are, and a new query would change one at its next sync.
+		edits.findSourceUpdates(p)
 	}
-	edits.findSourceUpdates(p)
 	if p.Observed.Agent.Err != nil {
 		return edits, nil // Only the agent knows which table files were edited.
 	}
+
 	AskForCheck(ctx, agent)
-	if err := edits.findFileEdits(ctx, p, wanted); err != nil {
-		return nil, err
+	files := edits.askForUnmerged(ctx, p, wanted)
+	if ctx.Err() != nil {
+		return nil, ctx.Err()
+	}
+	for _, file := range files {
+		if err := edits.planUnmerged(p, file); err != nil {
+			return nil, err
+		}
 	}
 	return edits, nil
+}
+
+func newOriginalEdits(p *plan.Plan, agent *client.Client) *OriginalEdits {
+	agent = agent.WithTimeout(load.TransferTimeout)
+	return &OriginalEdits{
+		postfix: postcmd.Commands(p.Settings.Dir()),
+		agent:   agent,
+		tables:  &tableCache{agent: agent},
+		store:   adoptedfile.Store(p.Observed.Agent.DataDir),
+		runDir:  p.Observed.Agent.RunDir,
+		maxKeys: maxKeysFor(p.Options),
+	}
 }
 
 // Commit carries the edits over. One that fails does not hold up the others.
 func (o *OriginalEdits) Commit(ctx context.Context, progress Progress) error {
 	cfCopyErr := o.updateCFCopies(ctx, progress.OnStep)
-	for _, record := range o.pendingRecords {
-		o.saveAndSend(ctx, record) // After an error, "postraft status" merely keeps its warning until the next run.
-	}
-	fileErr := o.commitFileEdits(ctx, progress)
+	mergeErr := o.mergeHeldVersions(ctx, progress)
+	overwriteErr := o.commitOverwrites(ctx, progress)
 	creationErr := o.createLostTables(ctx)
-	return cmp.Or(cfCopyErr, fileErr, creationErr)
+	return cmp.Or(cfCopyErr, mergeErr, overwriteErr, creationErr)
 }
 
 // AskForCheck makes the agent look for edited originals and for undone parts of the migration now. An error is ignored, because the
@@ -111,4 +125,8 @@ func (o *OriginalEdits) Commit(ctx context.Context, progress Progress) error {
 func AskForCheck(ctx context.Context, agent *client.Client) {
 	// The agent checks after each request to record files, even if the list is empty.
 	agent.RecordAdoptedFiles(ctx, []api.AdoptedFile{})
+}
+
+func (o *OriginalEdits) warnf(format string, args ...any) {
+	o.Warnings = append(o.Warnings, fmt.Sprintf(format, args...))
 }

@@ -16,10 +16,9 @@ import (
 
 	"postraft/dict"
 	"postraft/fsm/packed"
-	"postraft/ops/adopt/adoptedfile"
+	"postraft/ops/adopt/filemerge"
 	"postraft/ops/adopt/internal/plan"
 	"postraft/ops/adopt/verify"
-	"postraft/ops/client"
 )
 
 // compareWithTable returns what a file would do to its raft table. The comments of a pattern table do not count.
@@ -41,11 +40,11 @@ func rulesOf(entries iter.Seq2[[]byte, []byte]) []string {
 
 // acceptAdditions reports whether a table that this run migrates is to be published, and only adds entries to its raft table. That takes
 // --keep, unless they are all temporary entries that a revert has kept. If so, it lists those entries in the plan.
-func acceptAdditions(ctx context.Context, p *plan.Plan, agent *client.Client, t *plan.Table) (bool, error) {
+func acceptAdditions(ctx context.Context, p *plan.Plan, raftTables *tableCache, t *plan.Table) (bool, error) {
 	if !p.IsToBeWatched(t) || !t.HasOriginalFile() {
 		return false, nil
 	}
-	table, err := fetchTable(ctx, agent, t.RaftTable)
+	table, err := raftTables.current(ctx, t.RaftTable)
 	if err != nil {
 		return false, err
 	}

@@ -4,10 +4,10 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"testing/fstest"
 
 	"postraft/dict"
 	"postraft/dict/pattern"
-	"postraft/ops/adopt/adoptedfile"
 	"postraft/ops/adopt/internal/adopttest"
 	"postraft/ops/adopt/internal/load"
 	"postraft/ops/adopt/internal/plan"
@@ -83,7 +83,7 @@ func TestAddWatchedFiles_AfterReset(t *testing.T) {
 		p.Options.Apply = true
 		p.Tables = []*plan.Table{{WatchedFor: name}}
 
-		edits := &OriginalEdits{agent: agent}
+		edits := newOriginalEdits(p, agent)
 		adopttest.WantError(t, name, edits.AddWatchedFiles(t.Context(), p, []api.AdoptedFile{file}), test.wantError)
 		adopttest.Must(t, edits.Commit(t.Context(), Progress{OnStep: func(string) {}}))
 		adopttest.WantEqual(t, name, entriesOf(t, agent, name), test.want)
@@ -122,10 +122,39 @@ func TestCompare_WatchKeptForward(t *testing.T) {
 // TestAddWatchedFiles_Deployed ensures that the refusal for a deployed table does not suggest --keep, which would revive deleted entries.
 func TestAddWatchedFiles_Deployed(t *testing.T) {
 	t.Parallel()
+	agent := adopttest.Agent(t)
+	_, err := agent.Apply(t.Context(), fstest.MapFS{"t": {Data: []byte("ann 1\n")}}, []string{"t"}, false)
+	adopttest.Must(t, err)
 	p := mustPlan(t, plan.Options{})
-	file := api.AdoptedFile{Table: "t", Path: "/virtual", Type: dict.TypeHash}
-	facts := adoptedfile.MergeInput{File: parseEntries(t, "ann 1\nbob 2"), Table: parseEntries(t, "ann 1"), TableType: dict.TypeHash}
-	err := new(OriginalEdits).addRestoredFile(p, fileEdit{original: file, facts: facts, isDeployed: true})
-	adopttest.WantError(t, "the refusal", err, "postraft table diff t /virtual")
+	p.NewlyWatchedTables = []string{"t"}
+	file := api.AdoptedFile{Table: "t", Path: filepath.Join(t.TempDir(), "virtual"), Type: dict.TypeHash}
+	opstest.WriteOldFile(t, file.Path, "ann 1\nbob 2\n", 0o644)
+	err = newOriginalEdits(p, agent).AddWatchedFiles(t.Context(), p, []api.AdoptedFile{file})
+	adopttest.WantError(t, "the refusal", err, "postraft table diff t "+file.Path)
 	adopttest.WantEqual(t, "suggests --keep", strings.Contains(err.Error(), "--keep"), false)
+}
+
+// TestCommit_OverwriteWithCommand ensures that --keep does not publish the first alias to a command, unless --only names the table.
+func TestCommit_OverwriteWithCommand(t *testing.T) {
+	t.Parallel()
+	agent := adopttest.Agent(t)
+	fill(t, agent, "t", "ann", "bob")
+	file := api.AdoptedFile{Table: "t", Path: filepath.Join(t.TempDir(), "aliases"), Type: dict.TypeAliases}
+	opstest.WriteOldFile(t, file.Path, "ann: bob\nlist: |/bin/list\n", 0o644)
+	var merges []Merge
+	run := func(options plan.Options, wantLines ...string) error {
+		p := mustPlan(t, plan.Options{})
+		p.Options = options
+		p.NewlyWatchedTables = []string{"t"}
+		edits := newOriginalEdits(p, agent)
+		adopttest.Must(t, edits.AddWatchedFiles(t.Context(), p, []api.AdoptedFile{file}))
+		adopttest.WantLines(t, "the plan", edits.Descriptions, wantLines...)
+		return edits.Commit(t.Context(), Progress{OnStep: func(string) {}, OnMerge: func(merge Merge) { merges = append(merges, merge) }})
+	}
+
+	adopttest.WantError(t, "without --only", run(plan.Options{Keep: true}, "is NOT carried over"), "--only t")
+	adopttest.WantEqual(t, "the table", entriesOf(t, agent, "t"), "ann=bob")
+
+	adopttest.Must(t, run(plan.Options{Keep: true, Only: []string{"t"}}, "1 added", `added: "list"`, "each of these"))
+	adopttest.WantList(t, "the reported keys", merges[0].Added, []string{"list"})
 }

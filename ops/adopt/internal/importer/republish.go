@@ -13,6 +13,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"time"
 
 	"postraft/dict"
 	"postraft/dict/tablefile"
@@ -25,7 +26,7 @@ import (
 	"postraft/ops/postfix/dbfile"
 )
 
-// AddWatchedFiles adds an edit for each file that is put back or resumed, and that differs from its raft table. It returns an error if one
+// AddWatchedFiles adds an overwrite for each file that is put back or resumed, and that differs from its raft table. It returns an error if one
 // of them may not overwrite its raft table. Nothing changes in the cluster until Commit.
 func (o *OriginalEdits) AddWatchedFiles(ctx context.Context, p *plan.Plan, files []api.AdoptedFile) error {
 	for _, file := range files {
@@ -51,19 +52,17 @@ func isResumed(p *plan.Plan, raftTable string) bool {
 
 // isUnchangedSinceMigration reports whether a raft table still has the entries that were migrated from this host's file. The file is
 // then the newer of the two, and the agent imports it without help.
-func isUnchangedSinceMigration(p *plan.Plan, raftTable string, inTable *packed.Table) bool {
-	originals, _ := adoptedfile.Store(p.Observed.Agent.DataDir).Originals() // After an error, the operator has to decide.
-	return slices.ContainsFunc(originals, func(original adoptedfile.Original) bool {
-		return original.Table == raftTable && original.Digest == inTable.Digest().String()
-	})
+func (o *OriginalEdits) isUnchangedSinceMigration(raftTable string, inTable *packed.Table) bool {
+	return o.originals[raftTable].Digest == inTable.Digest().String()
 }
 
 func (o *OriginalEdits) addWatchedFile(ctx context.Context, p *plan.Plan, file api.AdoptedFile) error {
+	readAt := time.Now()
 	inFile, err := adoptedfile.ReadOriginal(ctx, o.postfix, file)
 	if err != nil {
 		return api.Errorf(api.Config, "--watch %s: read %s: %v", file.Table, file.Path, err)
 	}
-	table, err := fetchTable(ctx, o.agent, file.Table)
+	table, err := o.tables.current(ctx, file.Table)
 	if api.HasKind(err, api.NoTable) {
 		o.lostTables = append(o.lostTables, lostTable{file: file, entries: inFile})
 		o.Descriptions = append(o.Descriptions, fmt.Sprintf("%s to the raft table %s, which is created again", file.Path, file.Table))
@@ -72,30 +71,25 @@ func (o *OriginalEdits) addWatchedFile(ctx context.Context, p *plan.Plan, file a
 	if err != nil {
 		return err
 	}
-	inTable := o.entriesAfterEdits(file.Table, table)
+	inTable := table.Permanent()
 	if inTable.Digest() == inFile.Digest() {
 		return nil
 	}
 
-	edit := fileEdit{
-		original:      file,
-		facts:         adoptedfile.MergeInput{File: inFile, Table: inTable, TableType: table.Type},
-		replacesTable: true,
-		isDeployed:    table.Base() != nil,
-	}
+	planned := overwrite{file: file, tableType: table.Type, inFile: inFile, readAt: readAt}
 	if p.IsNewlyWatched(file.Table) {
-		return o.addRestoredFile(p, edit)
+		return o.addRestoredFile(p, planned, table)
 	}
-	if isUnchangedSinceMigration(p, file.Table, inTable) {
+	if o.isUnchangedSinceMigration(file.Table, inTable) {
 		return nil
 	}
-	return o.addOverwrite(p, edit)
+	return o.addOverwrite(p, planned, inTable)
 }
 
 // addRestoredFile is addOverwrite for a file that Postfix has not read since an earlier run.
-func (o *OriginalEdits) addRestoredFile(p *plan.Plan, edit fileEdit) error {
-	file := edit.original
-	if lagsBehindText(file, edit.facts.File) {
+func (o *OriginalEdits) addRestoredFile(p *plan.Plan, planned overwrite, table *fsm.Table) error {
+	file := planned.file
+	if lagsBehindText(file, planned.inFile) {
 		return overwriteError(file, "that database differs from its text, so rebuild it with postmap or postalias, and repeat the command")
 	}
 	if p.IsWatchedHere(file.Table) {
@@ -104,10 +98,11 @@ func (o *OriginalEdits) addRestoredFile(p *plan.Plan, edit fileEdit) error {
 		return nil
 	}
 	hasChosenFile := p.Options.Keep || p.Options.Replace
-	if edit.isDeployed && !hasChosenFile {
+	isDeployed := table.Base() != nil
+	if isDeployed && !hasChosenFile {
 		return deployedTableError(file)
 	}
-	return o.addOverwrite(p, edit)
+	return o.addOverwrite(p, planned, table.Permanent())
 }
 
 // deployedTableError refuses a file that differs from a table which "postraft apply" deploys. It does not suggest --keep, because the
@@ -126,19 +121,18 @@ func deployedTableError(file api.AdoptedFile) error {
 	return overwriteError(file, advice)
 }
 
-// addOverwrite adds an edit that makes a raft table equal to its file, or returns an error if the operator has not allowed that.
-func (o *OriginalEdits) addOverwrite(p *plan.Plan, edit fileEdit) error {
-	file := edit.original
-	changes := compareWithTable(edit.facts.TableType, edit.facts.Table, edit.facts.File)
+// addOverwrite adds an overwrite to the plan, or returns an error if the operator has not allowed it.
+func (o *OriginalEdits) addOverwrite(p *plan.Plan, planned overwrite, inTable *packed.Table) error {
+	file := planned.file
+	changes := compareWithTable(planned.tableType, inTable, planned.inFile)
 	if err := checkConsent(p, file, slices.Concat(changes.Changed, changes.Deleted)); err != nil {
 		return err
 	}
-	if !p.Options.Replace {
-		// An alias that runs a command is never a harmless addition. These fields make the commit refuse the first one without --only.
-		edit.hasLocalAliases = file.Type == dict.TypeAliases
-		edit.allowsCommands = p.IsNamedByOnly(file.Table)
-	}
-	o.addEdit(edit)
+
+	// An alias that runs a command is never a harmless addition, so --keep is no consent to the first one.
+	planned.refusesLocalTargets = file.Type == dict.TypeAliases && !p.Options.Replace && !p.IsNamedByOnly(file.Table)
+	o.overwrites = append(o.overwrites, planned)
+	o.Descriptions = append(o.Descriptions, o.describeOverwrite(planned, inTable)...)
 	return nil
 }
 
@@ -163,16 +157,6 @@ func checkConsent(p *plan.Plan, file api.AdoptedFile, lostKeys []string) error {
 func overwriteError(file api.AdoptedFile, advice string) error {
 	return api.Errorf(api.BadData, "--watch %s: the raft table has other entries than %s, which would overwrite them", file.Table, file.Path).
 		Advise("nothing was changed; %s", advice)
-}
-
-// entriesAfterEdits returns the permanent entries that a raft table has once the edits are carried over.
-func (o *OriginalEdits) entriesAfterEdits(raftTable string, table *fsm.Table) *packed.Table {
-	for _, e := range o.fileEdits {
-		if e.original.Table == raftTable {
-			return e.decide().Entries
-		}
-	}
-	return table.Permanent()
 }
 
 // lagsBehindText reports whether a file is a database with other entries than its source text. While Postfix used the raft table, nobody had

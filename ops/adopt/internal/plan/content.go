@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"time"
 
 	"postraft/dict"
 	"postraft/ops/adopt/internal/load"
@@ -21,6 +22,7 @@ import (
 
 // Load reads the content of the tables. A table stays as it is if its content cannot be read or verified, or is private.
 func (p *Plan) Load(ctx context.Context, postfix postcmd.Postfix) error {
+	p.LoadedAt = time.Now()
 	refused := refusedLogins{}
 	for _, t := range p.Tables {
 		if t.SkipsEntries || t.StaysBecause != "" {

@@ -3,7 +3,6 @@ package plan
 import (
 	"cmp"
 	"path/filepath"
-	"slices"
 	"strings"
 
 	"postraft/dict"
@@ -14,10 +13,10 @@ import (
 // the path of the table, unless the operator or an earlier migration has chosen one.
 
 func (p *Plan) nameRaftTables() error {
-	var names []dict.Name
+	users := candidateUsers{}
 	for _, t := range p.Tables {
 		if t.StaysBecause == "" {
-			names = append(names, t.Name)
+			users.add(t.Name)
 		}
 	}
 	taken := map[string]*Table{}
@@ -25,7 +24,7 @@ func (p *Plan) nameRaftTables() error {
 		if t.StaysBecause != "" {
 			continue
 		}
-		derived := p.Options.Prefix + shortestUniqueName(t.Name, names)
+		derived := p.Options.Prefix + users.shortestUniqueName(t.Name)
 		t.RaftTable = cmp.Or(p.Options.Names[t.Name.String()], p.recordedName(t), derived)
 		if err := dict.CheckTableName(t.RaftTable); err != nil {
 			return api.Errorf(api.Usage, "%s: %v", t.Name, err).Advise("give it another name with --name")
@@ -52,12 +51,26 @@ func (p *Plan) checkChosenNames() error {
 	return nil
 }
 
-// shortestUniqueName returns the first of a table's candidateNames that no other table has in the same position.
-func shortestUniqueName(table dict.Name, all []dict.Name) string {
+// A candidate is one of the candidateNames of a table, with its position among them.
+type candidate struct {
+	position int
+	name     string
+}
+
+// candidateUsers counts the tables that have each candidate.
+type candidateUsers map[candidate]int
+
+func (u candidateUsers) add(table dict.Name) {
+	for i, name := range candidateNames(table) {
+		u[candidate{position: i, name: name}]++
+	}
+}
+
+// shortestUniqueName returns the first of an added table's candidateNames that no other table has in the same position.
+func (u candidateUsers) shortestUniqueName(table dict.Name) string {
 	candidates := candidateNames(table)
 	for i, name := range candidates {
-		isTaken := slices.ContainsFunc(all, func(other dict.Name) bool { return other != table && candidateNames(other)[i] == name })
-		if !isTaken {
+		if u[candidate{position: i, name: name}] == 1 {
 			return name
 		}
 	}

@@ -18,6 +18,7 @@ package plan
 
 import (
 	"slices"
+	"time"
 
 	"postraft/ops/adopt/internal/baseline"
 	"postraft/ops/adopt/internal/load"
@@ -38,6 +39,9 @@ type Plan struct {
 
 	// Tables are ordered by the name of their first parameter. Those that only master.cf uses are last.
 	Tables []*Table
+
+	// LoadedAt is when Load began. A file that has changed since may have other entries than its table in the plan.
+	LoadedAt time.Time
 
 	recoveredSources []string // the raft tables whose sources this relay gets from the cluster; see templatesources.go
 	appendedTables   []*Table // those of Tables that AddLastTables has added

@@ -144,8 +144,3 @@ func (p *Plan) recordedName(t *Table) string {
 func (p *Plan) IsNamedByOnly(raftTable string) bool {
 	return slices.ContainsFunc(p.Options.Only, func(word string) bool { return p.RefersToRaftTable(word, raftTable) })
 }
-
-// HasLocalAliasesIn reports whether local(8) looks up aliases in a raft table that an earlier run has migrated.
-func (p *Plan) HasLocalAliasesIn(raftTable string) bool {
-	return slices.ContainsFunc(p.Tables, func(t *Table) bool { return t.AnsweredBy() == raftTable && t.IsAliasTable() })
-}
