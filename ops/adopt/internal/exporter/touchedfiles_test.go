@@ -71,8 +71,8 @@ func (m *migratedTable) replaceTextByStub() {
 	m.chmod(0o644, m.text)
 }
 
-// export reverts the migration. names is plan.Options.Names.
-func (m *migratedTable) export(agent *client.Client, names map[string]string) {
+// export reverts the migration, and returns the plan. names is plan.Options.Names.
+func (m *migratedTable) export(agent *client.Client, names map[string]string) *plan.Revert {
 	m.t.Helper()
 	host := adopttest.Host(m.t, m.parameter+" hash:"+m.text+"=t\nmigrated\n",
 		m.parameter+" = proxy:raft:t", "mail_owner = postfix", "alias_database = "+m.aliasDatabase())
@@ -83,6 +83,7 @@ func (m *migratedTable) export(agent *client.Client, names map[string]string) {
 	export, err := Prepare(m.t.Context(), revert, m.postfix.Run, agent)
 	adopttest.Must(m.t, err)
 	adopttest.Must(m.t, export.Write(m.t.Context(), m.postfix.Dir))
+	return revert
 }
 
 func (m *migratedTable) aliasDatabase() string {
@@ -127,8 +128,9 @@ func TestExport_AliasesIndexedByPostmap(t *testing.T) {
 	table := newMigratedTable(t, "alias_maps", 0o644)
 	table.postfix.Postmap("hash:" + table.text)
 
-	table.export(agentWithAnn(t), nil)
+	p := table.export(agentWithAnn(t), nil)
 
+	wantAdvice(t, p, "")
 	text, err := os.ReadFile(table.text)
 	adopttest.Must(t, err)
 	adopttest.WantEqual(t, "the text", string(text), "ann: 1\n")
