@@ -1,325 +1,325 @@
 package originals
 
-// These tests look for sequences of file operations that make "postraft adopt" lose or misapply an edit. A "history" is one sequence for
-// one table, for example: add a line, migrate, run postmap, rename the text, revert. A relayTable models one table on one relay.
+// This file generates histories, and judges them by two rules:
 //
-// A run of adopt is slow, so one cluster has many tables, each with its own history. A "phase" is the time between two runs, which all
-// tables share. An "old difference" is a disagreement between a text and its database at the migration. The schedule is:
+//  1. Each key that an edit has changed ends with that change or a later one, unless "postraft merge" names it. No other key changes.
+//  2. With only small edits, and copies to all relays, nothing stays held, and the raft table equals the files.
 //
-//  1. Each table takes a few steps, which may leave an old difference. The relays are then migrated.
-//  2. In each round, each table takes a few more steps on one relay, and adopt runs there, with or without --repair.
-//  3. The first relay gets a second Postfix instance, and the last merge runs for that.
-//  4. Each table takes its last steps, and the relays are reverted.
+// A program that held every version would satisfy the first rule alone. The model imitates no decision of the product: it learns from the
+// reports which versions are held, and which keys are left out.
 //
-// Some sites end after step 2 by handing their tables back to the files; see handback_test.go.
-//
-// The agent examines the files after each step, so its periodic check changes nothing. It merges nothing, because a group can write the
-// directory of the files; agentmerge_test.go has the histories in which it does. But it still sets some edits aside, at a moment that
-// depends on the speed of the machine. The rules allow for either order; see repeated_test.go and outdated_test.go.
+// A round ends when all agents have finished their merges. In one round, people change the raft tables, and in the next the files, with the
+// steps of steps_test.go. While the files change, one agent may be killed or may have a full disk.
 
 import (
 	"cmp"
 	"fmt"
-	"io/fs"
 	"maps"
 	"math/rand/v2"
 	"os"
 	"slices"
 	"strconv"
+	"strings"
 	"testing"
-	"time"
 
 	"postraft/cmd/internal/kit"
 	"postraft/dict/base/testkit"
+	"postraft/ops/api"
 )
 
-// stepsPerPhase limits the steps that a table takes between two runs of adopt.
-const stepsPerPhase = 3
-
-// A scenario says how large and how rough a site is.
+// A scenario says how large a site is.
 type scenario struct {
-	scripts      []script // fixed histories, which need one relay, and two rounds unless they end with a hand-back
-	randomTables int      // the number of tables with a random history
-	mergedTables int      // the number of tables whose edits the agents merge, on a site without other tables
-	relayCount   int
-	rounds       int
-	hasKills     bool // agents and runs of adopt are killed
-	handsBack    bool // after the rounds, the first relay watches its files, and the histories end
-
-	hasDeployments bool // "postraft apply" deploys some tables; see deployed_test.go
+	relayCount int
+	tableCount int
+	kinds      []string
+	rounds     int // those in which the files change
+	isLong     bool
 }
 
-// TestHistories ensures that generated histories obey the rules in rules_test.go. HISTORY_SEED selects other ones.
+// TestHistories ensures that generated histories obey the rules. HISTORY_SEED selects other ones.
 func TestHistories(t *testing.T) {
-	kit.NeedPostfix(t)
-
-	// The cost of a run grows faster than its number of tables, so the short test has two small sites.
-	scenarios := []scenario{
-		{scripts: scripts(), randomTables: 9, relayCount: 1, rounds: 2},
-		{randomTables: 18, relayCount: 1, rounds: 2},
-	}
-	for range 4 {
-		scenarios = append(scenarios, scenario{randomTables: 24, relayCount: 2, rounds: 8, hasKills: true})
-	}
-	scenarios = append(scenarios,
-		scenario{scripts: handBackScripts(), randomTables: 7, relayCount: 1, handsBack: true},
-		scenario{randomTables: 28, relayCount: 2, rounds: 3, hasKills: true, handsBack: true},
-		scenario{scripts: deploymentScripts(), randomTables: 7, relayCount: 1, rounds: 2, hasDeployments: true},
-		scenario{randomTables: 24, relayCount: 2, rounds: 8, hasKills: true, hasDeployments: true},
-	)
-	for i, config := range scenarios {
-		seed := firstSeed(t) + uint64(i)
+	t.Parallel()
+	firstSeed, err := strconv.ParseUint(cmp.Or(os.Getenv("HISTORY_SEED"), "1"), 10, 64)
+	kit.Must(t, err)
+	indexed := []string{"hash", "lmdb", "aliases"}
+	for i, config := range []scenario{
+		{relayCount: 2, tableCount: 12, kinds: indexed, rounds: 12},
+		{relayCount: 3, tableCount: 18, kinds: indexed, rounds: 24, isLong: true},
+		{relayCount: 2, tableCount: 16, kinds: []string{"cidr", "texthash", "cidr"}, rounds: 8, isLong: true}, // A text takes time to settle.
+	} {
+		seed := firstSeed + uint64(i)
 		t.Run(fmt.Sprintf("seed %d on %d relays", seed, config.relayCount), func(t *testing.T) {
-			if config.hasKills {
+			if config.isLong {
 				testkit.Long(t)
 			}
 			t.Parallel()
-			newSite(t, seed, config).run()
+			newSite(t, seed, config).run(config.rounds)
 		})
 	}
 }
 
-func firstSeed(t *testing.T) uint64 {
-	seed, err := strconv.ParseUint(cmp.Or(os.Getenv("HISTORY_SEED"), "1"), 10, 64)
-	kit.Must(t, err)
-	return seed
-}
-
 // A site is a cluster of relays that have the same tables.
 type site struct {
-	scenario
-	t      *testing.T
-	random *rand.Rand
-	relays []*relay
-	phase  phase
+	t         *testing.T
+	random    *rand.Rand
+	relays    []*relay
+	histories []*history
 }
 
-// newSite returns a site whose agents are running. No relay is migrated, and all have equal files.
+// A history is the life of one raft table, and of its files on each relay.
+type history struct {
+	onRelays []*followedFile
+	random   *rand.Rand
+	isCalm   bool     // it takes only the steps of rule 2
+	log      []string // the steps so far
+
+	lastNumber int       // makes each new key and value unique
+	versions   []entries // all that any relay has had, oldest first
+	indexes    []uint64  // of the versions that the raft table has had, oldest first
+
+	inRaft    entries // the raft table at the end of the last round
+	isChanged bool    // it has changed in that round
+
+	// allowed has the values that this round has given to some keys. There are several if the order of two changes is unknown, because a hold
+	// may end at any moment. "" is a deletion.
+	allowed map[string][]string
+}
+
+// A followedFile is the file of a history on one relay.
+type followedFile struct {
+	*files
+	accepted entries          // the last version that was not held
+	previous entries          // the version at the end of the last round
+	held     *api.HeldVersion // in the last report
+	leftOut  []string         // the keys that the reports of this round have named
+}
+
 func newSite(t *testing.T, seed uint64, config scenario) *site {
-	s := &site{scenario: config, t: t, random: rand.New(rand.NewPCG(seed, 0))}
-	for _, agent := range kit.NewCluster(t, kit.ClusterConfig{Size: config.relayCount, Program: kit.Program(t, "postraft")}) {
-		r := newRelay(t, agent)
-		if config.mergedTables == 0 {
-			kit.Must(t, os.Chmod(r.Path("tables"), 0o775))
+	s := &site{t: t, random: rand.New(rand.NewPCG(seed, 0)), relays: newRelays(t, config.relayCount)}
+	for i := range config.tableCount {
+		k := kindNamed(config.kinds[i%len(config.kinds)])
+		h := &history{
+			random:     rand.New(rand.NewPCG(s.random.Uint64(), 0)), // A history that takes another course does not affect the others.
+			isCalm:     i%4 == 0,
+			lastNumber: minLines + 2,
 		}
-		s.relays = append(s.relays, r)
+		h.versions = []entries{k.numbered(h.lastNumber)}
+		for _, r := range s.relays {
+			f := &followedFile{files: r.addTable(k, h.versions[0])}
+			h.letTextDiffer(f)
+			f.accepted = f.version()
+			f.previous = f.version()
+			h.onRelays = append(h.onRelays, f)
+		}
+		s.histories = append(s.histories, h)
 	}
-	for i := range config.randomTables {
-		s.addHistory(kinds()[i%len(kinds())], nil)
+	migrate(s.relays)
+	for _, h := range s.histories {
+		h.inRaft = h.onRelays[0].accepted
+		h.allowed = map[string][]string{}
 	}
-	for i := range config.mergedTables {
-		s.addHistory(mergedKinds()[i%len(mergedKinds())], nil)
-	}
-	for _, scripted := range config.scripts {
-		i := slices.IndexFunc(kinds(), func(k kind) bool { return k.name == scripted.kind })
-		s.addHistory(kinds()[i], scripted.steps)
-	}
-	for _, r := range s.relays {
-		r.configure()
-		r.Agent.Start()
-	}
+	s.finishRound()
 	return s
 }
 
-// addHistory gives each relay the files of a new table, which has up to five entries.
-func (s *site) addHistory(k kind, script map[phase][]string) {
-	random := rand.New(rand.NewPCG(s.random.Uint64(), 0)) // A history that takes another course does not affect the others.
-	h := &history{
-		table:      fmt.Sprintf("%s%02d", k.name, len(s.relays[0].tables)),
-		hasRules:   k.tableType == "cidr",
-		script:     script,
-		random:     random,
-		isKnownKey: map[string]bool{},
-		lastWriter: map[entry]writer{},
-
-		mayBeDeployed: s.hasDeployments,
+func (s *site) run(rounds int) {
+	last := s.relays[len(s.relays)-1]
+	for round := 0; round < rounds && !s.t.Failed(); round++ {
+		s.changeTables()
+		s.finishRound()
+		victim := pick(s.random, s.relays)
+		switch round % 6 {
+		case 1: // The agent finds the edits when it starts.
+			victim.Agent.Kill()
+			s.changeFiles()
+			victim.Agent.Start()
+			awaitAgents(s.relays)
+		case 3: // The agent is merging the last of the edits.
+			s.changeFiles()
+			victim.Agent.Kill()
+			victim.Agent.Start()
+			awaitAgents(s.relays)
+		case 5: // The next edits, which may be reverts, come before the disk has room again.
+			free := last.fillDisk()
+			s.changeFiles()
+			s.finishRound()
+			s.changeFiles()
+			free()
+		default:
+			s.changeFiles()
+		}
+		s.finishRound()
+		s.checkCalmHistories()
 	}
-	content := entries{}
-	for _, r := range s.relays {
-		rt := &relayTable{history: h, relay: r}
-		rt.files = &files{
-			kind:        k,
-			t:           s.t,
-			path:        r.Path("tables/" + h.table),
-			toolsConfig: r.Path("tables"),
-			clock:       time.Now().Add(-time.Hour),
-		}
-		if k.isHidden {
-			rt.path = r.Path("tables/hidden/" + h.table)
-		}
-		if len(content) == 0 {
-			for range 1 + random.IntN(5) {
-				content[rt.newKey()] = rt.newValue()
-			}
-		}
-		rt.writeText(content)
-		kit.Must(s.t, os.Chmod(rt.path, k.mode))
-		if k.builder != "" {
-			rt.build()
-		}
-		rt.logStep("create")
-		r.tables = append(r.tables, rt)
+	if !s.t.Failed() {
+		s.revert()
 	}
 }
 
-func (s *site) run() {
-	s.awaitAgents()
-	for i, r := range s.relays {
-		s.takeSteps(r)
-		if i == 0 {
-			r.migrate()
-		} else {
-			r.migrate("--keep")
-		}
-		for _, rt := range r.tables {
-			rt.markMigrated()
-		}
-	}
+func pick[T any](random *rand.Rand, items []T) T {
+	return items[random.IntN(len(items))]
+}
 
-	for round := range s.rounds {
-		r := s.relays[s.random.IntN(len(s.relays))]
-		s.takeSteps(r)
-		if s.hasKills && s.random.IntN(4) == 0 {
-			r.Agent.Kill()
-			r.Agent.Start()
-			s.awaitAgents()
-		}
-		if round%3 == 1 {
-			s.repair(r)
-		} else {
-			s.merge(r)
-		}
+func (s *site) changeTables() {
+	for _, h := range s.histories {
+		h.maybeChangeTable()
 	}
+}
 
-	first := s.relays[0]
-	if s.handsBack {
-		s.takeSteps(first)
-		s.handBack(first)
+func (s *site) changeFiles() {
+	for _, h := range s.histories {
+		h.changeFiles()
+	}
+}
+
+// finishRound waits for the merges, and checks rule 1. The end of a hold on one relay can end another, so the raft tables count only if they
+// were read between two equal sets of reports.
+func (s *site) finishRound() {
+	s.readReports()
+	for {
+		found := map[*history]entries{}
+		for _, h := range s.histories {
+			found[h] = h.onRelays[0].raftTable()
+		}
+		if hasChanged := s.readReports(); hasChanged {
+			continue
+		}
+		for _, h := range s.histories {
+			h.check(found[h])
+		}
 		return
 	}
-	copiedInstance := first.copyInstance()
-	s.takeSteps(first)
-	s.merge(first, "--config-dir", copiedInstance)
-	for _, r := range slices.Backward(s.relays) {
-		s.takeSteps(r)
-		s.revert(r)
-	}
-	first.checkMirrorsKept(copiedInstance)
 }
 
-func (s *site) awaitAgents() {
-	for _, r := range s.relays {
-		r.Agent.AwaitReady(len(s.relays))
+// readReports does what "postraft merge" does on each relay. It reports whether a hold has begun or ended.
+func (s *site) readReports() (hasChanged bool) {
+	for i, r := range s.relays {
+		reports := r.mergeFiles(api.MergeRequest{IsShown: true})
+		for _, h := range s.histories {
+			f := h.onRelays[i]
+			report := reports[slices.IndexFunc(reports, func(report api.FileMerge) bool { return report.Table == f.table })]
+			hasChanged = hasChanged || (f.held == nil) != (report.Held == nil)
+			f.noteReport(report)
+		}
+	}
+	return hasChanged
+}
+
+func (f *followedFile) noteReport(report api.FileMerge) {
+	f.held = report.Held
+	for _, left := range report.LeftOut.Keys {
+		f.leftOut = append(f.leftOut, left.Key)
 	}
 }
 
-// takeSteps lets each table of a relay take the steps of the next phase.
-func (s *site) takeSteps(r *relay) {
-	for number := range stepsPerPhase {
-		for _, rt := range r.tables {
-			rt.forgetRemovedEntries() // Another relay may have changed the raft table.
-			if rt.script == nil {
-				rt.takeRandomStep()
-			} else if names := rt.script[s.phase]; number < len(names) {
-				rt.takeNamedStep(names[number])
+// check applies rule 1 to the raft table at the end of a round, and begins the next round.
+func (h *history) check(found entries) {
+	tolerated := map[string][]string{}
+	for _, f := range h.onRelays {
+		h.expectEdits(f, tolerated)
+	}
+	keys := slices.Concat(differingKeys(h.inRaft, found), slices.Collect(maps.Keys(h.allowed)))
+	for _, key := range keys {
+		want, hasStep := h.allowed[key]
+		if !hasStep {
+			want = []string{h.inRaft[key]}
+		}
+		if want = slices.Concat(want, tolerated[key]); !slices.Contains(want, found[key]) {
+			h.failf("%s is %q, want one of %q", key, found[key], want)
+		}
+	}
+
+	for _, f := range h.onRelays {
+		if h.isCalm && len(f.leftOut) > 0 {
+			h.failf("%s has left out %q", f.relay.Agent.Name, f.leftOut)
+		}
+		if f.held != nil || len(f.leftOut) > 0 {
+			h.logf("%s holds %+v, and has left out %q", f.relay.Agent.Name, f.held, f.leftOut)
+		}
+		f.previous = f.version()
+		f.leftOut = nil
+	}
+	h.logf("the raft table is %v", found)
+	h.isChanged = !maps.Equal(h.inRaft, found)
+	h.inRaft = found
+	h.allowed = map[string][]string{}
+}
+
+// expectEdits adds the edits of one file to the values that the keys must have, or to those that they may have.
+func (h *history) expectEdits(f *followedFile, tolerated map[string][]string) {
+	// The hold of the previous version may have ended just before the next one came.
+	version := f.version()
+	for _, key := range differingKeys(f.accepted, f.previous) {
+		tolerated[key] = append(tolerated[key], f.previous[key], version[key])
+	}
+	if f.held != nil {
+		return
+	}
+	for _, key := range differingKeys(f.accepted, version) {
+		if slices.Contains(f.leftOut, key) {
+			continue
+		}
+		h.allowed[key] = append(h.allowed[key], version[key])
+	}
+	f.accepted = version
+}
+
+// checkCalmHistories checks rule 2.
+func (s *site) checkCalmHistories() {
+	isWaiting := func(h *history) bool { return h.isCalm && h.hasHold() }
+	testkit.Eventually(s.t, "the end of all holds after small edits", func() error {
+		i := slices.IndexFunc(s.histories, isWaiting)
+		if i < 0 {
+			return nil
+		}
+		s.finishRound() // A revert is merged once the relays have heard of each other's files.
+		return fmt.Errorf("a version is still held:\n%s", strings.Join(s.histories[i].log, "\n"))
+	})
+	for _, h := range s.histories {
+		if h.isCalm && !maps.Equal(h.inRaft, h.onRelays[0].version()) {
+			h.failf("the raft table differs from the files")
+		}
+	}
+}
+
+func (h *history) hasHold() bool {
+	return slices.ContainsFunc(h.onRelays, func(f *followedFile) bool { return f.held != nil })
+}
+
+// revert lets each relay read its files again. A revert of a file that waits for a relay would be merged when that relay leaves, so the
+// operator first decides about those.
+func (s *site) revert() {
+	for _, h := range s.histories {
+		for _, f := range h.onRelays {
+			if f.held != nil && f.held.Reason == api.HeldRevert {
+				discard(h, f)
 			}
 		}
-		if r.tables[0].isMigrated {
-			s.observeStatus(r)
-		}
 	}
-	s.phase++
-}
+	s.finishRound()
 
-// observeStatus checks the warnings of a relay. The model counts a file as merged if the agent does not warn about it.
-func (s *site) observeStatus(r *relay) {
-	warnings := r.fileWarnings()
-	for _, rt := range r.tables {
-		isEdited := rt.source() != nil && !maps.Equal(rt.source(), rt.lastMerged)
-		rt.isWoken = rt.isWoken || isEdited || maps.Equal(rt.source(), rt.database)
-		rt.forgetEndedConflicts()
-		rt.forgetRemovedEntries()
-		rt.markRepeatedEdits()
-		rt.checkReported(warnings)
-		rt.markSettled()
-		if _, isReported := warnings[rt.table]; !isReported && !rt.isHidden {
-			rt.markMerged()
+	for i, r := range slices.Backward(s.relays) {
+		r.KillAdopt(1+s.random.IntN(4), "--leave") // A run with fewer stages ends by itself.
+		r.Adopt("--leave")
+		for _, h := range s.histories {
+			f := h.onRelays[i]
+			if found := f.raftTable(); !maps.Equal(found, h.inRaft) {
+				h.failf("the way back of %s has changed the raft table to %v", r.Agent.Name, found)
+			}
+			if err := f.checkReverted(f.accepted, h.inRaft); err != nil {
+				h.failf("on %s: %v", r.Agent.Name, err)
+			}
 		}
 	}
 }
 
-// adopt runs adopt on a relay, and sometimes kills a first attempt. The output of that attempt is lost.
-func (s *site) adopt(r *relay, flags ...string) (output string, wasKilled bool) {
-	wasKilled = s.hasKills && s.random.IntN(3) == 0
-	if wasKilled {
-		r.KillAdopt(1+s.random.IntN(4), flags...) // A run with fewer stages ends by itself.
-	}
-	return r.adoptAsAdvised(flags...), wasKilled
+func (h *history) logf(format string, args ...any) {
+	h.log = append(h.log, fmt.Sprintf(format, args...))
 }
 
-// merge runs adopt as a playbook does.
-func (s *site) merge(r *relay, flags ...string) {
-	s.finishDeployedEdits(r)
-	output, wasKilled := s.adopt(r, flags...)
-	for _, rt := range r.tables {
-		after := r.raftTable(rt.history)
-		rt.checkOnlyChangesMerged(after)
-		rt.checkEditsMerged(after)
-		rt.checkConflictsPrinted(after, output)
-		if !wasKilled && !maps.Equal(rt.inRaft, after) {
-			rt.checkUndoPrinted(output)
-		}
-		rt.finishRun("adopt")
-	}
-	s.observeStatus(r)
-	r.checkSecondRun(flags...)
-}
-
-// repair runs the command that the status advises.
-func (s *site) repair(r *relay) {
-	warningsBefore := r.fileWarnings()
-	output := r.adoptAsAdvised("--repair")
-	warningsAfter := r.fileWarnings()
-	for _, rt := range r.tables {
-		after := r.raftTable(rt.history)
-		clear(rt.outdatedEdits)
-		rt.checkEditsMerged(after)
-		rt.checkRepairApplied(after)
-		rt.checkNotWoken(after)
-		clear(rt.conflicts)
-		rt.checkWarningEnded(warningsBefore, warningsAfter, output)
-		if !maps.Equal(rt.inRaft, after) {
-			rt.checkUndoPrinted(output)
-		}
-		rt.finishRun("adopt --repair")
-	}
-	r.checkSecondRun("--repair")
-}
-
-// finishRun brings the model up to date after a run of adopt. Call it after the checks, which need the state from before the run.
-func (rt *relayTable) finishRun(command string) {
-	before := rt.inRaft
-	rt.recordWrites(writer(rt.relay.Agent.Name))
-	rt.markReceived(before)
-	rt.markMerged()
-	rt.logStep(command)
-}
-
-// revert migrates a relay back to its original files.
-func (s *site) revert(r *relay) {
-	before := map[*relayTable]map[string]fs.FileInfo{}
-	forgottenKeys := map[*relayTable]string{}
-	for _, rt := range r.tables {
-		forgottenKeys[rt] = rt.addForgottenLine()
-		before[rt] = rt.statFiles()
-	}
-	s.adopt(r, "--leave")
-	for _, rt := range r.tables {
-		rt.logStep("adopt --leave")
-		rt.checkNotMoreReadable(before[rt])
-		rt.checkTextBuildsTable()
-		if key := forgottenKeys[rt]; key != "" {
-			rt.checkLineKept(key)
-		}
-	}
+// failf fails the test with the whole history.
+func (h *history) failf(format string, args ...any) {
+	f := h.onRelays[0]
+	f.t.Helper()
+	f.t.Errorf("table %s: %s\n\t%s", f.table, fmt.Sprintf(format, args...), strings.Join(h.log, "\n\t"))
 }

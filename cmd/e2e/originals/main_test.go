@@ -1,17 +1,16 @@
 // Package originals tests what becomes of a table's original files, such as /etc/postfix/virtual and virtual.db, between a migration and its
-// revert. People edit, rename and delete these files in any order, so the tests generate such histories instead of listing them.
+// revert. It runs real agents and Postfix's own commands, and sees only the files, the raft tables and what the commands report.
 //
 // The package uses these terms:
 //
-//	text             the source file of a table
-//	database         the file that postmap(1) or postalias(1) builds from the text
-//	bare database    a database that had no text at the migration, as a hosting control panel writes it
-//	old difference   what the text and the database disagreed on at the migration
-//	merge            the agent or a run of "postraft adopt --apply" carries the edits of a file over to its raft table
-//	history          the steps that one table goes through, such as "add a line, postmap, delete, adopt"
+//	text       the source file of a table
+//	database   the indexed file that postmap(1) or postalias(1) builds from the text
+//	version    the entries that plain Postfix would obey: those of the database, or of the text for a type such as cidr
+//	held       a version of which the agent has merged nothing, and for which "postraft merge" gives a reason
+//	history    the steps that one table goes through, such as "edit on n1, put, restore a backup on n2"
 //
-// histories_test.go generates the histories from the steps in steps_test.go, and rules_test.go judges them. The judges see only the files,
-// the raft tables and the output of the commands, so TEST_BUILT_PROGRAMS can point them at any release.
+// edits_test.go and holds_test.go have one case for each habit and each accident. histories_test.go combines them at random.
+// wayback_test.go lets Postfix read the files again.
 package originals
 
 import (

@@ -1,12 +1,13 @@
 package originals
 
-// This file has a relay whose main.cf names the tables of many histories, so that one run of "postraft adopt" advances all of them. Postfix
-// is not started, because the rules concern only files and raft tables. The agent is not root, as on a real relay.
+// This file has the relays of a test. A migration is slow, so their main.cf names many tables, one for each case or history. Postfix is not
+// started unless a test sends mail.
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
-	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -16,25 +17,55 @@ import (
 	"postraft/ops/client"
 )
 
-const masterCF = `smtp       inet n - n - - smtpd
-cleanup    unix n - n - 0 cleanup
+const services = `cleanup    unix n - n - 0 cleanup
 rewrite    unix - - n - - trivial-rewrite
 proxymap   unix - - n - - proxymap
 proxywrite unix - - n - 1 proxymap
+anvil      unix - - n - 1 anvil
 smtp       unix - - n - - smtp
+relay      unix - - n - - smtp
+error      unix - - n - - error
 local      unix - n n - - local
+postlog    unix-dgram n - n - 1 postlogd
 `
 
-// A relay is a kit.Relay with a model of its tables.
+const commonSettings = `mydestination = local.test
+mynetworks = 198.51.100.1
+inet_protocols = ipv4
+smtpd_peername_lookup = no
+virtual_alias_domains = alias.test
+relay_domains = relay.test
+smtp_sasl_auth_enable = yes
+`
+
+// A relay is a kit.Relay with the original files of its tables.
 type relay struct {
 	*kit.Relay
-	t     *testing.T
-	admin *client.Client
+	t      *testing.T
+	admin  *client.Client
+	tables []*files
 
-	tables []*relayTable // the model of each table in main.cf
+	disk string // the small file system that has the agent's data; empty for the first relay
 }
 
-// newRelay returns a relay without tables, whose agent has not been started.
+// newRelays returns relays without tables, whose agents have not been started. The first agent is not root, as on a real relay. The others
+// are, because only root can reach their small disks.
+func newRelays(t *testing.T, count int) []*relay {
+	kit.NeedPostfix(t)
+	var relays []*relay
+	for i, agent := range kit.NewCluster(t, kit.ClusterConfig{Size: count, Program: kit.Program(t, "postraft")}) {
+		r := newRelay(t, agent)
+		if i == 0 {
+			agent.RunAs("nobody")
+		} else {
+			r.disk = testkit.SmallDisk(t, 100<<20)
+			agent.Args = append(agent.Args, "--data-dir", filepath.Join(r.disk, "data"))
+		}
+		relays = append(relays, r)
+	}
+	return relays
+}
+
 func newRelay(t *testing.T, agent *kit.Agent) *relay {
 	postfix := kit.NewPostfixIn(t, kit.MemoryDir(t), kit.Program(t, "postraft-proxymap"))
 	r := &relay{
@@ -45,62 +76,76 @@ func newRelay(t *testing.T, agent *kit.Agent) *relay {
 	r.Mkdir("tables", "root", 0o755)
 	r.Mkdir("tables/hidden", "root", 0o700)
 	kit.WriteSettled(t, r.Path("tables/main.cf"), r.BaseSettings())
-	kit.WriteSettled(t, r.Path("postraft.cf"), "log_level = info\n")
+	kit.WriteSettled(t, r.Path("postraft.cf"), "log_level = info\nheartbeat_timeout = 2s\n") // An election fails a merge.
 	agent.Args = append(agent.Args, "--config", r.Path("postraft.cf"))
 	r.Attach(agent)
-	agent.RunAs("nobody")
 	return r
 }
 
-// configure writes main.cf and master.cf. The table in header_checks belongs to no history. It gets a mirror, which a copied instance shares.
+// addTable creates the files of a table, and returns them.
+func (r *relay) addTable(k kind, content entries) *files {
+	f := &files{kind: k, t: r.t, relay: r, table: fmt.Sprintf("%s%02d", k.name, len(r.tables))}
+	f.path = r.Path("tables/" + f.table)
+	if k.isHidden {
+		f.path = r.Path("tables/hidden/" + f.table)
+	}
+	f.writeText(content)
+	kit.Must(r.t, os.Chmod(f.path, k.mode))
+	f.build()
+	r.tables = append(r.tables, f)
+	return f
+}
+
+// migrate starts the agents, and migrates all tables. Where the files of the relays differ, the raft table gets those of the first.
+func migrate(relays []*relay) {
+	for _, r := range relays {
+		r.configure()
+		r.Agent.Start()
+	}
+	awaitAgents(relays)
+	for _, r := range relays {
+		// --only is needed for a private table, and --force for a database without a text.
+		flags := []string{"--force", "--only", "header_checks"}
+		for _, f := range r.tables {
+			flags = append(flags, "--only", f.name())
+		}
+		if r != relays[0] {
+			flags = append(flags, "--keep")
+		}
+		r.Adopt(flags...)
+		r.backdateMainCF()
+	}
+}
+
+func awaitAgents(relays []*relay) {
+	for _, r := range relays {
+		r.Agent.AwaitReady(len(relays))
+	}
+}
+
+// configure writes main.cf and master.cf. Nobody edits the table in header_checks. It gets a mirror, which a copied instance shares.
 func (r *relay) configure() {
 	values := entries{"header_checks": "regexp:" + r.Write("header_checks", "/^Subject: lottery/ REJECT\n")}
-	for _, rt := range r.tables {
-		if rt.parameter == "smtpd_client_restrictions" {
-			values[rt.parameter] += " check_client_access"
+	for _, f := range r.tables {
+		if f.parameter == "smtpd_client_restrictions" {
+			values[f.parameter] += " check_client_access"
 		}
-		values[rt.parameter] += " " + rt.name()
+		values[f.parameter] += " " + f.name()
 	}
+	values["myhostname"] = r.hostname()
 	values["alias_database"] = values["alias_maps"]
+	values["alias_maps"] = values["alias_database"] // Even without such a table, this must replace the host's own aliases.
 
-	mainCF := r.BaseSettings() + "myhostname = relay.test\nsmtp_sasl_auth_enable = yes\n"
+	mainCF := r.BaseSettings() + commonSettings
 	for _, parameter := range values.sortedKeys() {
 		mainCF += parameter + " = " + strings.TrimSpace(values[parameter]) + "\n"
 	}
 	r.Write("main.cf", mainCF)
-	r.Write("master.cf", masterCF)
+	r.Write("master.cf", r.SMTP+" inet n - n - - smtpd\n"+services)
 }
 
-// refusedEdit matches the error with which adopt refuses an unsafe edit, for example one that replaces the only key of a table.
-var refusedEdit = regexp.MustCompile(`the edit of (\S+) was not carried over: .* refused: .* rename the file`)
-
-// adoptAsAdvised is like Adopt. If the run refuses an edit, however, it follows the advice to rename the file, and repeats the run.
-// Any other failure ends the test.
-func (r *relay) adoptAsAdvised(flags ...string) string {
-	r.t.Helper()
-	output, code := r.TryAdopt(flags...)
-	if code == 0 {
-		return output
-	}
-	refusal := refusedEdit.FindStringSubmatch(output)
-	for _, rt := range r.tables {
-		if refusal != nil && rt.sourcePath() == refusal[1] {
-			rt.discardSource()
-			return output + r.adoptAsAdvised(flags...)
-		}
-	}
-	r.t.Fatalf("adopt %s on %s: exit code %d\n%s", strings.Join(flags, " "), r.Agent.Name, code, output)
-	return ""
-}
-
-// migrate migrates all tables. --only is needed for the private ones, and --force for a database without a text.
-func (r *relay) migrate(flags ...string) {
-	flags = append(flags, "--force", "--only", "header_checks")
-	for _, rt := range r.tables {
-		flags = append(flags, "--only", rt.name())
-	}
-	r.adoptAsAdvised(flags...)
-	r.backdateMainCF()
+func (r *relay) hostname() string {
+	return r.Agent.Name + ".test"
 }
 
 // backdateMainCF writes main.cf again, with an earlier modification time. Postfix's commands sleep if the file has only just been changed.
@@ -108,55 +153,30 @@ func (r *relay) backdateMainCF() {
 	r.Write("main.cf", r.Read("main.cf"))
 }
 
-// raftTable returns the entries of a raft table. The lines of a cidr table are split into networks and results.
-func (r *relay) raftTable(h *history) entries {
-	r.t.Helper()
-	found := entries{}
-	kit.Must(r.t, r.admin.Entries(r.t.Context(), h.table, nil, func(key, value []byte) error {
-		if !h.hasRules {
-			found[string(key)] = string(value)
-		} else if words := strings.Fields(string(value)); len(words) > 1 && words[0] != "#" {
-			found[words[0]] = strings.Join(words[1:], " ")
-		}
-		return nil
-	}))
-	return found
+// fillDisk leaves the agent no room for new files, until the result is called. The Raft log has reserved its room, and still takes writes.
+func (r *relay) fillDisk() (free func()) {
+	filler := filepath.Join(r.disk, "filler")
+	testkit.FillDisk(r.t, filler)
+	return func() { kit.Must(r.t, os.Remove(filler)) }
 }
 
-// fileWarnings makes the agent examine the original files now, and returns its warnings about those of this relay, by raft table.
-func (r *relay) fileWarnings() map[string]string {
+// mergeFiles sends the request of "postraft merge". A busy machine can cause an election, during which the agent refuses it.
+func (r *relay) mergeFiles(request api.MergeRequest) []api.FileMerge {
 	r.t.Helper()
-	_, err := r.admin.RecordAdoptedFiles(r.t.Context(), []api.AdoptedFile{}) // The agent checks after each such request.
-	kit.Must(r.t, err)
-	status, err := r.Agent.Status()
-	kit.Must(r.t, err)
-	warnings := map[string]string{}
-	for _, warning := range status.Warnings {
-		for _, rt := range r.tables {
-			if strings.Contains(warning, "adopted file "+rt.sourcePath()+" ") {
-				warnings[rt.table] = warning
-			}
+	var reports []api.FileMerge
+	testkit.Within(r.t, testkit.LongPatience, "a leader for the merges of "+r.Agent.Name, func() error {
+		var err error
+		reports, err = r.admin.MergeFiles(r.t.Context(), request)
+		if !api.HasKind(err, api.Retry) {
+			kit.Must(r.t, err)
 		}
-	}
-	return warnings
+		return err
+	})
+	return reports
 }
 
-// copyInstance makes a second Postfix instance from a copy of the configuration directory, and returns the new directory.
-func (r *relay) copyInstance() string {
-	dir := r.Path("etc-copy")
-	kit.Must(r.t, os.CopyFS(dir, os.DirFS(r.Config())))
-	for _, name := range []string{"q-copy", "q-copy/pid", "q-copy/private"} {
-		r.Mkdir(name, "root", 0o755)
-	}
-	r.Mkdir("d-copy", "postfix", 0o700)
-
-	// The copy needs its own queue_directory ("q") and data_directory ("d").
-	copied := kit.ReadText(r.t, filepath.Join(dir, "main.cf"))
-	for _, name := range []string{"q", "d"} {
-		copied = strings.Replace(copied, r.Path(name)+"\n", r.Path(name+"-copy")+"\n", 1)
-	}
-	kit.WriteSettled(r.t, filepath.Join(dir, "main.cf"), copied)
-	kit.WriteSettled(r.t, filepath.Join(dir, "master.cf"), kit.ReadText(r.t, filepath.Join(dir, "master.cf")))
-	r.Write("main.cf", r.Read("main.cf")+"multi_instance_directories = "+dir+"\n")
-	return dir
+// command is Agent.Command for a subtest.
+func (r *relay) command(t *testing.T, args ...string) (output string, code int) {
+	t.Helper()
+	return kit.Command(t, "", r.Agent.Program, slices.Concat(args, []string{"--run-dir", r.Agent.Path("run")})...)
 }

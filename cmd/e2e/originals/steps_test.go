@@ -1,246 +1,303 @@
 package originals
 
-// This file has the steps of a history that concern a single table. The runs of "postraft adopt" concern all tables of a relay, and are in
-// histories_test.go.
+// This file has the steps of a history. Each value is a new one with a single recipient, so every edit replaces a whole value.
 
 import (
-	"io/fs"
-	"os"
+	"maps"
+	"slices"
+	"testing/fstest"
+	"time"
 
 	"postraft/cmd/internal/kit"
+	"postraft/ops/api"
 )
 
-// A step is something that an operator or a program does to a table.
+// minLines keeps a file so large that a few removed lines are a small edit.
+const minLines = 6
+
+// A step is something that an operator or a program does on one relay.
 type step struct {
-	name   string
-	weight int // how often it is chosen, relative to the others
-
-	isPossible func(*relayTable) bool
-	take       func(*relayTable)
+	name       string
+	weight     int                                // how often it is chosen, relative to the others
+	isPossible func(*history, *followedFile) bool // nil means always
+	take       func(*history, *followedFile)
 }
 
-func steps() []step {
+// calmSteps returns the steps of a site that deploys with Ansible, or edits on one relay and copies with rsync.
+func calmSteps() []step {
 	return []step{
-		{name: "add a line", weight: 4, isPossible: always, take: addLine},
-		{name: "change a line", weight: 3, isPossible: hasLines, take: changeLine},
-		{name: "remove a line", weight: 2, isPossible: hasLines, take: removeLine},
-		{name: "remove all lines", weight: 1, isPossible: hasLines, take: removeAllLines},
-		{name: "replace the text with a comment", weight: 1, isPossible: isMigrated, take: replaceWithComment},
-		{name: "touch", weight: 1, isPossible: hasText, take: touch},
-		{name: "chmod", weight: 1, isPossible: canChangeMode, take: chmod},
-		{name: "postmap", weight: 6, isPossible: canBuild, take: (*relayTable).build},
-		{name: "postmap -i", weight: 2, isPossible: hasDatabase, take: insertIntoDatabase},
-		{name: "copy only the database", weight: 1, isPossible: hasDatabase, take: copyNewerDatabase},
-		{name: "copy the migrated database back", weight: 3, isPossible: hasOtherDatabase, take: restoreDatabase},
-		{name: "rename the text", weight: 1, isPossible: canLoseText, take: renameText},
-		{name: "rename the text back", weight: 4, isPossible: hasRenamedText, take: renameTextBack},
-		{name: "delete the text", weight: 1, isPossible: canLoseText, take: deleteText},
-		{name: "delete the database", weight: 1, isPossible: canLoseDatabase, take: deleteDatabase},
-		{name: "delete both files", weight: 1, isPossible: canLoseBothFiles, take: deleteBothFiles},
-		{name: "restore the text", weight: 6, isPossible: hasLostAllLines, take: restoreText},
-		{name: "put", weight: 2, isPossible: isMigrated, take: put},
-		{name: "delete", weight: 2, isPossible: canDelete, take: deleteEntry},
-		{name: "put the last line", weight: 3, isPossible: isMigratedWithLines, take: putLastLine},
-		{name: "put another value for the last line", weight: 1, isPossible: isMigratedWithLines, take: putOtherValue},
-		{name: "delete the last line's entry", weight: 2, isPossible: canDeleteLastLine, take: deleteLastLinesEntry},
-		{name: "remove the last line", weight: 1, isPossible: hasLines, take: removeLastLine},
-		{name: "deploy", weight: 8, isPossible: canDeploy, take: deploy},
-		{name: "deploy the last line", weight: 3, isPossible: canDeployLastLine, take: deployLastLine},
+		{name: "edit, and copy to all", weight: 3, take: editAndCopy},
+		{name: "revert on all", weight: 1, isPossible: hasEarlierVersion, take: revertEverywhere},
 	}
 }
 
-func always(*relayTable) bool {
-	return true
+func fileSteps() []step {
+	return append(calmSteps(), []step{
+		{name: "edit", weight: 8, take: editLine},
+		{name: "copy from another relay", weight: 6, take: copyFromOtherRelay},
+		{name: "restore a backup", weight: 3, take: restoreEarlierVersion},
+		{name: "lose most lines", weight: 1, take: loseMostLines},
+		{name: "forget postmap", weight: 1, isPossible: hasDatabase, take: editOnlyText},
+		{name: "postmap", weight: 1, isPossible: hasDatabase, take: build},
+		{name: "postmap -i", weight: 2, isPossible: hasDatabase, take: insertKey},
+		{name: "postmap -r", weight: 1, isPossible: hasDatabaseEntries, take: overwriteKey},
+		{name: "postmap -d", weight: 2, isPossible: hasDatabaseEntries, take: removeKey},
+		{name: "a broken postmap", weight: 1, isPossible: hasDatabaseEntries, take: truncateDatabase},
+	}...)
 }
 
-func isMigrated(rt *relayTable) bool {
-	return rt.isMigrated
-}
-
-func hasText(rt *relayTable) bool {
-	return rt.text != nil
-}
-
-func hasLines(rt *relayTable) bool {
-	return len(rt.text) > 0
-}
-
-func hasDatabase(rt *relayTable) bool {
-	return rt.database != nil
-}
-
-// canChangeMode is false for hidden files, whose mode the agent cannot note.
-func canChangeMode(rt *relayTable) bool {
-	return !rt.isHidden && hasText(rt) && (hasDatabase(rt) || rt.builder == "")
-}
-
-func canBuild(rt *relayTable) bool {
-	return hasText(rt) && rt.builder != ""
-}
-
-func hasOtherDatabase(rt *relayTable) bool {
-	return rt.isMigrated && hasDatabase(rt) && len(differingKeys(rt.database, rt.atMigration)) > 0
-}
-
-// canLoseText is false for a text that Postfix still reads.
-func canLoseText(rt *relayTable) bool {
-	return hasText(rt) && (rt.isMigrated || hasDatabase(rt))
-}
-
-func canLoseDatabase(rt *relayTable) bool {
-	return rt.isMigrated && hasDatabase(rt)
-}
-
-func canLoseBothFiles(rt *relayTable) bool {
-	return canLoseText(rt) && canLoseDatabase(rt)
-}
-
-func hasRenamedText(rt *relayTable) bool {
-	return rt.renamed != nil
-}
-
-func hasLostAllLines(rt *relayTable) bool {
-	return rt.isMigrated && !rt.isDatabaseOnly && !hasLines(rt) && len(rt.lastMerged) > 0
-}
-
-// canDelete spares the last entry of a raft table, whose deletion would need --force.
-func canDelete(rt *relayTable) bool {
-	return rt.isMigrated && len(rt.inRaft) > 1
-}
-
-func isMigratedWithLines(rt *relayTable) bool {
-	return rt.isMigrated && hasLines(rt)
-}
-
-func canDeleteLastLine(rt *relayTable) bool {
-	return canDelete(rt) && hasLines(rt) && rt.inRaft[rt.lastKey()] != ""
-}
-
-// addLine also creates a missing text, as "echo >>FILE" does.
-func addLine(rt *relayTable) {
-	rt.writeText(rt.text.with(rt.newKey(), rt.newValue()))
-}
-
-func changeLine(rt *relayTable) {
-	rt.writeText(rt.text.with(rt.pickKey(rt.text), rt.newValue()))
-}
-
-func removeLine(rt *relayTable) {
-	rt.writeText(rt.text.without(rt.pickKey(rt.text)))
-}
-
-func removeLastLine(rt *relayTable) {
-	rt.writeText(rt.text.without(rt.lastKey()))
-}
-
-func removeAllLines(rt *relayTable) {
-	rt.replaceText("")
-	rt.text = entries{}
-}
-
-func replaceWithComment(rt *relayTable) {
-	rt.writeText(entries{})
-}
-
-func touch(rt *relayTable) {
-	rt.touch(rt.path)
-}
-
-// chmod makes public files private, and private files public, unless they have passwords.
-func chmod(rt *relayTable) {
-	var mode fs.FileMode = privateMode
-	if rt.mode == privateMode && rt.kind.name != "passwords" {
-		mode = publicMode
+// tableSteps returns the steps that change the raft table directly. The model reads the result of an undo or a restore from the table, so
+// those need a table without holds, whose end could come at the same moment.
+func tableSteps() []step {
+	return []step{
+		{name: "put", weight: 3, take: putKey},
+		{name: "delete", weight: 3, isPossible: hasEntries, take: deleteKey},
+		{name: "undo", weight: 4, isPossible: canUndo, take: undoLastChange},
+		{name: "apply", weight: 2, isPossible: hasNoHold, take: applyDirectory},
+		{name: "table restore", weight: 1, isPossible: canRestore, take: restoreTable},
+		{name: "merge --force", weight: 6, isPossible: isHeld, take: force},
+		{name: "merge --discard", weight: 6, isPossible: isHeld, take: discard},
 	}
-	for _, path := range rt.paths() {
-		kit.Must(rt.t, os.Chmod(path, mode))
+}
+
+func (h *history) changeFiles() {
+	if h.isCalm {
+		h.takeStep(calmSteps())
+	} else {
+		h.takeStep(fileSteps())
 	}
-	rt.mode = mode
 }
 
-func insertIntoDatabase(rt *relayTable) {
-	rt.insert(rt.newKey(), rt.newValue())
+func (h *history) maybeChangeTable() {
+	if h.isCalm {
+		return
+	}
+	f := h.onRelays[0]
+	info, err := f.relay.admin.Table(f.t.Context(), f.table)
+	kit.Must(f.t, err)
+	h.indexes = append(h.indexes, info.Version)
+	if h.random.IntN(2) == 0 {
+		h.takeStep(tableSteps())
+	}
 }
 
-// copyNewerDatabase installs a database with one more entry and one changed value.
-func copyNewerDatabase(rt *relayTable) {
-	newer := rt.database.with(rt.newKey(), rt.newValue())
-	rt.copyDatabase(newer.with(rt.pickKey(newer), rt.newValue()))
+func (h *history) takeStep(steps []step) {
+	f := pick(h.random, h.onRelays)
+	var candidates []step
+	for _, s := range steps {
+		if s.isPossible == nil || s.isPossible(h, f) {
+			candidates = append(candidates, slices.Repeat([]step{s}, s.weight)...)
+		}
+	}
+	chosen := pick(h.random, candidates)
+	chosen.take(h, f)
+	h.logf("%s: %s; %v", f.relay.Agent.Name, chosen.name, f.files)
 }
 
-// restoreDatabase brings an old database back. That can confirm a deletion that is waiting in the text, which the agent may then set aside
-// as outdated. adopt must name such a key, as it does after a repeated put.
-func restoreDatabase(rt *relayTable) {
-	rt.copyDatabase(rt.atMigration)
-	for key := range rt.lastMerged {
-		if rt.source()[key] == "" && rt.atMigration[key] == "" {
-			rt.repeatedEdits[entry{key: key}] = byCommand
+// letTextDiffer sometimes makes a text and its database disagree before the migration.
+func (h *history) letTextDiffer(f *followedFile) {
+	if h.isCalm || f.builder == "" {
+		return
+	}
+	switch h.random.IntN(6) {
+	case 0:
+		editOnlyText(h, f)
+	case 1:
+		insertKey(h, f)
+	}
+	h.logf("%s: migrate; %v", f.relay.Agent.Name, f.files)
+}
+
+func hasEarlierVersion(h *history, _ *followedFile) bool {
+	return len(h.versions) > 1
+}
+
+func hasDatabase(_ *history, f *followedFile) bool {
+	return f.builder != ""
+}
+
+func hasDatabaseEntries(_ *history, f *followedFile) bool {
+	return len(f.database) > 0
+}
+
+func hasEntries(h *history, _ *followedFile) bool {
+	return len(h.inRaft) > 0
+}
+
+func hasNoHold(h *history, _ *followedFile) bool {
+	return !h.hasHold()
+}
+
+func canUndo(h *history, _ *followedFile) bool {
+	return h.isChanged && !h.hasHold()
+}
+
+func canRestore(h *history, _ *followedFile) bool {
+	return len(h.indexes) > 1 && !h.hasHold()
+}
+
+func isHeld(_ *history, f *followedFile) bool {
+	return f.held != nil
+}
+
+func (h *history) newNumber() int {
+	h.lastNumber++
+	return h.lastNumber
+}
+
+// pickKey prefers the newest keys, so that several steps meet in one.
+func (h *history) pickKey(f *followedFile, from entries) string {
+	for number := h.lastNumber; number > 0; number-- {
+		if from[f.key(number)] != "" && h.random.IntN(2) == 0 {
+			return f.key(number)
+		}
+	}
+	return pick(h.random, from.sortedKeys())
+}
+
+// withOneEdit returns the text of a relay with one line added, changed or removed.
+func (h *history) withOneEdit(f *followedFile) entries {
+	number := h.newNumber()
+	switch choice := h.random.IntN(3); {
+	case choice == 0 && len(f.text) > minLines:
+		return f.text.without(h.pickKey(f, f.text))
+	case choice == 1 && len(f.text) > 0:
+		return f.text.with(h.pickKey(f, f.text), f.value(number))
+	default:
+		return f.text.with(f.key(number), f.value(number))
+	}
+}
+
+func editLine(h *history, f *followedFile) {
+	f.edit(h.withOneEdit(f))
+	h.versions = append(h.versions, f.text)
+}
+
+func editAndCopy(h *history, f *followedFile) {
+	editLine(h, f)
+	for _, other := range h.onRelays {
+		if other != f {
+			other.edit(f.text)
 		}
 	}
 }
 
-func renameText(rt *relayTable) {
-	kit.Must(rt.t, os.Rename(rt.path, rt.path+".old"))
-	rt.renamed = rt.text
-	rt.text = nil
+func revertEverywhere(h *history, _ *followedFile) {
+	earlier := h.versions[len(h.versions)-2]
+	h.versions = append(h.versions, earlier)
+	for _, f := range h.onRelays {
+		f.edit(earlier)
+	}
 }
 
-func renameTextBack(rt *relayTable) {
-	kit.Must(rt.t, os.Rename(rt.path+".old", rt.path))
-	rt.text = rt.renamed
-	rt.renamed = nil
-	rt.markOutdatedEdits()
+func copyFromOtherRelay(h *history, f *followedFile) {
+	others := slices.DeleteFunc(slices.Clone(h.onRelays), func(other *followedFile) bool { return other == f })
+	f.edit(pick(h.random, others).text)
 }
 
-func deleteText(rt *relayTable) {
-	kit.Must(rt.t, os.Remove(rt.path))
-	rt.text = nil
+func restoreEarlierVersion(h *history, f *followedFile) {
+	f.restoreBackup(pick(h.random, h.versions))
 }
 
-func deleteDatabase(rt *relayTable) {
-	kit.Must(rt.t, os.Remove(rt.databasePath()))
-	rt.database = nil
+func loseMostLines(h *history, f *followedFile) {
+	f.edit(f.numbered(h.random.IntN(3)))
 }
 
-func deleteBothFiles(rt *relayTable) {
-	deleteText(rt)
-	deleteDatabase(rt)
+func editOnlyText(h *history, f *followedFile) {
+	f.writeText(h.withOneEdit(f))
 }
 
-// restoreText writes the text as it was at its last merge, as a deployment or a restore from a backup does.
-func restoreText(rt *relayTable) {
-	rt.writeText(rt.lastMerged)
+func build(_ *history, f *followedFile) {
+	f.build()
 }
 
-// put adds an entry to the raft table, or changes one.
-func put(rt *relayTable) {
-	rt.putEntry(rt.pickKey(rt.inRaft.with(rt.newKey(), "")), rt.newValue())
+func insertKey(h *history, f *followedFile) {
+	number := h.newNumber()
+	f.insert(f.key(number), f.value(number))
 }
 
-// putLastLine is what somebody does who has edited the text, and sees no effect.
-func putLastLine(rt *relayTable) {
-	rt.putEntry(rt.lastKey(), rt.text[rt.lastKey()])
+func overwriteKey(h *history, f *followedFile) {
+	f.overwrite(h.pickKey(f, f.database), f.value(h.newNumber()))
 }
 
-func putOtherValue(rt *relayTable) {
-	rt.putEntry(rt.lastKey(), rt.newValue())
+func removeKey(h *history, f *followedFile) {
+	f.remove(h.pickKey(f, f.database))
 }
 
-func (rt *relayTable) putEntry(key, value string) {
-	kit.Must(rt.t, rt.relay.admin.Put(rt.t.Context(), rt.table, []byte(key), []byte(value), false))
-	rt.recordWrites(byCommand)
+func truncateDatabase(h *history, f *followedFile) {
+	keys := f.database.sortedKeys()
+	f.copyDatabase(f.database.without(keys[h.random.IntN(len(keys)):]...), time.Now())
 }
 
-func deleteEntry(rt *relayTable) {
-	rt.deleteKey(rt.pickKey(rt.inRaft))
+func putKey(h *history, f *followedFile) {
+	number := h.newNumber()
+	key := h.pickKey(f, h.inRaft.with(f.key(number), f.value(number)))
+	f.put(key, f.value(number))
+	h.expectTable(h.inRaft.with(key, f.value(number)))
 }
 
-func deleteLastLinesEntry(rt *relayTable) {
-	rt.deleteKey(rt.lastKey())
+func deleteKey(h *history, f *followedFile) {
+	key := h.pickKey(f, h.inRaft)
+	f.delete(key)
+	h.expectTable(h.inRaft.without(key))
 }
 
-func (rt *relayTable) deleteKey(key string) {
-	_, err := rt.relay.admin.Delete(rt.t.Context(), rt.table, []byte(key), false)
-	kit.Must(rt.t, err)
-	rt.recordWrites(byCommand)
+// expectTable records a direct change of the raft table.
+func (h *history) expectTable(changed entries) {
+	for _, key := range differingKeys(h.inRaft, changed) {
+		h.allowed[key] = append(h.allowed[key], changed[key])
+	}
+	h.logf("the raft table becomes %v", changed)
+}
+
+func undoLastChange(h *history, f *followedFile) {
+	const keepModified = true
+	_, err := f.relay.admin.UndoChange(f.t.Context(), h.indexes[len(h.indexes)-1], !keepModified, withForce)
+	kit.Must(f.t, err)
+	h.expectTable(f.raftTable())
+}
+
+func restoreTable(h *history, f *followedFile) {
+	const dryRun = true
+	_, err := f.relay.admin.RestoreVersion(f.t.Context(), f.table, pick(h.random, h.indexes), !dryRun, withForce)
+	kit.Must(f.t, err)
+	h.expectTable(f.raftTable())
+}
+
+// applyDirectory deploys an export of the raft table, with the lines of one relay's text. A later postmap then repeats that deployment.
+func applyDirectory(h *history, f *followedFile) {
+	number := h.newNumber()
+	content := h.inRaft.with(f.key(number), f.value(number))
+	maps.Copy(content, f.text)
+	name := f.table
+	if f.hasRules {
+		name += "." + f.tableType
+	}
+	var text string
+	for _, key := range content.sortedKeys() {
+		text += key + " " + content[key] + "\n"
+	}
+	_, err := f.relay.admin.Apply(f.t.Context(), fstest.MapFS{name: {Data: []byte(text)}}, []string{name}, withForce)
+	kit.Must(f.t, err)
+	h.expectTable(content)
+}
+
+func force(h *history, f *followedFile) {
+	f.decide(api.MergeForce)
+	if f.held != nil {
+		h.failf("--force has left the hold %+v", f.held)
+	}
+}
+
+func discard(_ *history, f *followedFile) {
+	if f.decide(api.MergeDiscard) == api.MergeDiscard {
+		f.accepted = f.version()
+	}
+}
+
+// decide returns the action that the agent has carried out. There is none if the hold has just ended by itself.
+func (f *followedFile) decide(action api.MergeAction) api.MergeAction {
+	reports := f.relay.mergeFiles(api.MergeRequest{Files: []string{f.table}, Action: action, IsShown: true})
+	f.noteReport(reports[0])
+	return reports[0].Outcome
 }

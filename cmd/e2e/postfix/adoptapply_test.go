@@ -213,7 +213,7 @@ func TestAdoptApply(t *testing.T) {
 	r.wantRcpt("a@sender.test", "new@alias.test", "250")
 	r.write(r.File("aliases"), r.Read("aliases")+"forgotten: box@relay.test\n")
 	testkit.Eventually(t, "the warning about the alias file", func() error {
-		if out, _ := r.Agent.Command("", "status"); !strings.Contains(out, "newaliases") {
+		if out, _ := r.Agent.Command("", "status"); !strings.Contains(out, "postalias") {
 			return fmt.Errorf("status says: %s", out)
 		}
 		return nil

@@ -23,7 +23,7 @@ func (r *relay) awaitRcpt(recipient, code string) {
 }
 
 // TestAdopt_MergesEdits ensures that a recipient is never rejected after postmap has added it, that the history shows the edit, and that a
-// text without postmap has no effect.
+// text without postmap only defers it.
 func TestAdopt_MergesEdits(t *testing.T) {
 	testkit.Long(t)
 	t.Parallel()
@@ -33,8 +33,8 @@ func TestAdopt_MergesEdits(t *testing.T) {
 	r.Agent.Must("", "put", "virtual", "team@alias.test", "box@relay.test")
 
 	r.write(r.File("virtual"), infoAlias+workshopAlias)
-	r.awaitStatus("no effect until somebody runs postmap")
-	r.wantRcpt("a@sender.test", "workshop@alias.test", "550")
+	r.awaitStatus("nobody has run postmap on")
+	r.wantRcpt("a@sender.test", "workshop@alias.test", "451")
 
 	r.postmapVirtual()
 	if reply, err := r.Rcpt("a@sender.test", "workshop@alias.test"); err != nil || strings.HasPrefix(reply, "5") {
@@ -51,11 +51,11 @@ func TestAdopt_MergesEdits(t *testing.T) {
 	r.Agent.Must("", "undo", "virtual", "workshop@alias.test")
 	r.awaitRcpt("workshop@alias.test", "550")
 
-	// A mistake is merged, and logged.
+	// A mistake is merged, and reported. The undone line is no edit, and so stays undone.
 	r.write(r.File("virtual"), infoAlias+workshopAlias+"sales@alias.test typo@alias.test\n")
 	r.postmapVirtual()
 	r.awaitCommand("check", 1, "typo@alias.test")
-	r.wantRcpt("a@sender.test", "workshop@alias.test", "550")
+	r.awaitRcpt("workshop@alias.test", "550")
 }
 
 // TestAdopt_EditsCopiedWithRsync ensures that a site which edits on one relay and copies the files to the other answers as a relay with plain

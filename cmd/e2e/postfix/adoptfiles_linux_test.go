@@ -103,7 +103,7 @@ func TestAdopt_OffersToWatch(t *testing.T) {
 	})
 }
 
-// TestAdoptRepair_DatabaseWithoutText ensures that the hook of a panel carries the changes of a database over, also after a change in the
+// TestAdoptRepair_DatabaseWithoutText ensures that the hook of a panel merges the held changes of a database, also after a change in the
 // cluster, and that a file is not watched later if it would overwrite that change.
 func TestAdoptRepair_DatabaseWithoutText(t *testing.T) {
 	testkit.Long(t)
@@ -113,7 +113,7 @@ func TestAdoptRepair_DatabaseWithoutText(t *testing.T) {
 	s := newFileSite(t, layout)
 	s.apply("", "--yes --only addresses --force", 0, "it has no source text")
 	s.generateLists("two")
-	s.apply("", "--yes --repair --keep", 0, "--keep does not carry them over")
+	s.apply("", "--yes --repair --keep", 0, "is held", "postraft merge --force")
 	s.Agent.Must("", "put", "addresses", "own@relay.test", "deliver:")
 	s.apply("", "--yes --repair", 0, `added: "two@relay.test"`)
 	s.Agent.Must("", "get", "addresses", "own@relay.test")

@@ -23,9 +23,11 @@ func TestAdoptWatch_HandsTableBack(t *testing.T) {
 	r.write(r.File("virtual"), r.Read("virtual")+"edit@alias.test  ann@box.test\n")
 
 	const watch = "--yes --only virtual --only aliases --watch virtual --watch aliases"
+	r.apply("", watch, 65, "never merged", "edit@alias.test", "nothing was changed")
+	r.writeTable("postmap", "virtual", r.Read("virtual"))
 	r.apply("", watch+" --keep", 65, "nothing was changed")
 	stop := r.flow("put@alias.test")
-	r.apply("", watch, 0, `added: "edit@alias.test"`, `added: "put@alias.test"`, `deleted: "bob@alias.test"`)
+	r.apply("", watch, 0, `added: "put@alias.test"`, `deleted: "bob@alias.test"`)
 	stop()
 	want := "# Maintained by the help desk\n\nzoe@alias.test   ann@box.test\n# leaves in May\nedit@alias.test  ann@box.test\n" +
 		"put@alias.test\tann@box.test\n"

@@ -91,7 +91,7 @@ func TestAdopt_Leave(t *testing.T) {
 		n.Path("run")) // the same options in another order
 	adopted := configuration()
 	plan := n.Must("", "adopt", "--leave", "--config-dir", p.Config())
-	if !strings.Contains(plan, "1 entries added, 0 changed, 1 removed") {
+	if !strings.Contains(plan, "1 entry added, 0 changed, 1 removed") {
 		t.Errorf("the plan says\n%s", plan)
 	}
 	if out, status := n.Command("", "adopt", "--leave", "--config-dir", p.Config(), "--lines", "change"); status != 65 {

@@ -45,16 +45,15 @@ func TestAdopt_SaysEachThingOnce(t *testing.T) {
 	r.shell("postconf -c " + r.Config() + " 'virtual_alias_maps = lmdb:$config_directory/virtual'")
 	wantCount(t, r.adoptOnTerminal("yes"), "Update the configuration of this relay now?", 1)
 
-	// The file and the table have changed the same key.
-	r.Agent.Must("", "put", "virtual", "info@alias.test", "table@relay.test")
+	// The agent holds an edit, because every user can write the file.
+	r.shell("chmod 666 " + r.File("virtual"))
 	r.write(r.File("virtual"), "info@alias.test file@relay.test\n")
 	r.postmapVirtual()
-	r.awaitStatus("in conflict")
 	plan, _, isAsked := strings.Cut(r.adoptOnTerminal("yes", "--repair"), "Merge these edits")
 	if !isAsked {
 		t.Errorf("the repair asks no question:\n%s", plan)
 	}
 	wantCount(t, plan, "info@alias.test", 1)
-	wantCount(t, plan, "conflict", 1)
-	wantAll(t, plan, `"file@relay.test"`, `"table@relay.test"`, "discarded")
+	wantCount(t, plan, "is held", 1)
+	wantAll(t, r.Agent.Must("", "get", "virtual", "info@alias.test"), "file@relay.test")
 }

@@ -42,8 +42,8 @@ func (r *relay) postmapVirtual() {
 	r.shell("postmap -c " + r.Config() + " lmdb:" + r.File("virtual"))
 }
 
-// TestAdopt_ForgottenPostmap ensures that the operator is told of an alias that only the text contains, and that a repair imports the alias
-// only after postmap.
+// TestAdopt_ForgottenPostmap ensures that the operator is told of an alias that only the text contains, and that the alias takes effect
+// only with postmap.
 func TestAdopt_ForgottenPostmap(t *testing.T) {
 	testkit.Long(t)
 	t.Parallel()
@@ -60,9 +60,8 @@ func TestAdopt_ForgottenPostmap(t *testing.T) {
 	r.wantNoRepair()
 	r.wantRcpt("a@sender.test", "workshop@alias.test", "550")
 
-	// After postmap, the status warns of the edit. followWarning runs the repair command that the warning recommends.
 	r.postmapVirtual()
-	r.followWarning("1 added, 0 changed, 0 deleted")
+	wantAll(t, r.Agent.Must("", "merge"), "1 added, 0 changed, 0 deleted")
 	r.wantRcpt("a@sender.test", "workshop@alias.test", "250")
 }
 

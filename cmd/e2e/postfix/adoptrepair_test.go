@@ -18,13 +18,6 @@ var quotedCommand = regexp.MustCompile(`"postraft (adopt [^"]*)"`)
 // followWarning waits until status and check report a text, runs the command that they name, and expects them to be quiet.
 func (r *relay) followWarning(text string) {
 	r.t.Helper()
-	r.followAdvice(text)
-	r.wantNoRepair()
-}
-
-// followAdvice is followWarning for one of several warnings. It confirms the plan if the command asks.
-func (r *relay) followAdvice(text string) {
-	r.t.Helper()
 	var command []string
 	testkit.Within(r.t, testkit.LongPatience, "the warning", func() error {
 		out, _ := r.Agent.Command("", "status")
@@ -37,6 +30,7 @@ func (r *relay) followAdvice(text string) {
 	problems, _ := r.Agent.Command("", "check")
 	wantAll(r.t, problems, "on n1, ", text, command[0])
 	r.t.Log(r.Agent.Must("yes\n", strings.Fields(command[1])...))
+	r.wantNoRepair()
 }
 
 func (r *relay) wantNoRepair() {
@@ -114,12 +108,14 @@ func TestAdoptRepair(t *testing.T) {
 	r.write(r.File("clients"), r.Read("clients")+"203.0.113.0/24 REJECT\n")
 	wantAll(t, r.Agent.Must("", "adopt", "--lines", "template", "--config-dir", r.Config()),
 		"\nvirtual_alias_maps = proxy:raft:mx_virtual\n", "\nproxymap-local ")
-	r.followAdvice("lost the front end")
+	r.followWarning("lost the front end")
 	r.wantFiles(migrated)
 	if out, code := r.Agent.Command("", "get", "mx_virtual", "habit@alias.test"); code != 1 {
 		t.Errorf("a command with --yes has changed the table: %s", out)
 	}
-	r.followWarning("was edited")
+	r.postmapVirtual()
+	wantAll(t, r.Agent.Must("", "merge"), "habit@alias.test", "203.0.113.0/24")
+	r.wantNoRepair()
 	r.apply("", "", 0, "kept local by --except", "nothing to change")
 
 	r.Agent.End(syscall.SIGTERM)
@@ -166,7 +162,7 @@ func TestAdoptRepair_EachFile(t *testing.T) {
 
 	original := r.Read("virtual")
 	r.write(r.File("virtual"), "# no longer in use\n")
-	r.apply("", "--yes --repair", 0, "has no entries")
+	r.apply("", "--yes --repair", 0, "nobody has run postmap on")
 	r.wantRcpt("a@sender.test", "info@alias.test", "250")
 
 	deploy("main.cf")
@@ -285,8 +281,9 @@ func TestAdoptRepair_CommandInAliases(t *testing.T) {
 	r := newManagedRelay(t)
 	r.apply("", "--yes --only alias_maps", 0)
 	r.write(r.File("aliases"), r.Read("aliases")+"choir: \"|/usr/bin/list-post choir\"\n")
+	r.shell("postalias -c " + r.Config() + " lmdb:" + r.File("aliases"))
 
-	r.apply("", "--yes --repair", 65, "NOT carried over", "as the agent's user", "--only aliases")
+	r.apply("", "--yes --repair", 65, "is held", "as the agent's user", "postraft merge --force")
 	if out, code := r.Agent.Command("", "get", "aliases", "choir"); code != 1 {
 		t.Errorf("the table has got the command: %s", out)
 	}
@@ -308,6 +305,7 @@ func TestAdoptRepair_AppendedOriginal(t *testing.T) {
 	r.Agent.Must("", "delete", "virtual", "gone@alias.test")
 	r.write(r.File("main.cf"), strings.Replace(r.Read("main.cf"), "proxy:raft:virtual", "proxy:raft:virtual lmdb:"+r.File("virtual"), 1))
 	r.write(r.File("virtual"), r.Read("virtual")+"new@alias.test box@relay.test\n")
+	r.postmapVirtual()
 
 	r.followWarning("again, beside table virtual")
 	r.Start()
@@ -321,8 +319,10 @@ func TestAdoptRepair_WarningsOfMerge(t *testing.T) {
 	t.Parallel()
 	r := newManagedRelay(t)
 	r.apply("", "--yes --only virtual_alias_maps", 0)
-	for i, flags := range []string{"--yes --repair", "--yes --json"} {
+	r.shell("chmod 666 " + r.File("virtual")) // The agent holds the edits of such a file.
+	for i, flags := range []string{"--yes --repair", "--yes --repair --json"} {
 		r.write(r.File("virtual"), r.Read("virtual")+fmt.Sprintf("sales%d@alias.test typo%[1]d@alias.test\n", i))
+		r.postmapVirtual()
 		r.apply("", flags, 0, fmt.Sprintf("typo%d@alias.test", i), "does not exist")
 	}
 }

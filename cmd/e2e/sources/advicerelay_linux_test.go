@@ -25,7 +25,7 @@ func relayAdviceCases() map[string]adviceCase {
 		"previous front end":    {run: adviseOnFrontEnd, kinds: map[string]string{"WarnFrontEnd": "master.cf has postraft-proxymap"}},
 		"reverted master.cf":    {run: adviseOnRevertedMasterCF, kinds: map[string]string{"WarnDisconnected": "not connected to this agent"}},
 		"reverted main.cf":      {run: adviseOnRevertedMainCF, kinds: map[string]string{"WarnAdoptedFile": "no longer as it was migrated"}},
-		"edited original":       {run: adviseOnEditedOriginal, kinds: map[string]string{"WarnAdoptedFile": "differs from table"}},
+		"edited original":       {run: adviseOnEditedOriginal, kinds: map[string]string{"WarnAdoptedFile": "is held"}},
 		"unfinished migration":  {run: adviseOnUnfinishedMigration, kinds: map[string]string{"WarnAdoptedFile": "still reads files"}},
 		"second instance":       {run: adviseOnSecondInstance, kinds: map[string]string{"WarnAdoptedFile": "files that were migrated"}},
 		"delivery by virtual":   {run: adviseOnVirtual, kinds: map[string]string{"WarnAdoptedFile": "virtual(8) cannot read the mirror"}},
@@ -123,10 +123,11 @@ func adviseOnEditedOriginal(s *adviceSite) {
 	n := s.startRelay()
 	n.Must("", "put", "virtual", "new@example.com", "bob@far.test")
 	s.settle()
-	n.relay.Write("virtual", "info@example.com ann@far.test\nsales@example.com ann@far.test\n")
-	kit.Must(s.t, os.Chmod(n.relay.File("virtual"), 0o664)) // The agent merges no file that a group can write.
-	n.wantProblem("1 added", "known mail flows").runOn(n)
-	n.Must("", "get", "virtual", "sales@example.com")
+	kit.Must(s.t, os.Chmod(n.relay.File("virtual"), 0o666)) // The agent merges no file that others can write.
+	kit.Must(s.t, os.WriteFile(n.relay.File("virtual"), []byte("info@example.com ann@far.test\nsales@example.com ann@far.test\n"), 0))
+	n.wantProblem("is held", "sales@example.com").says("let only root write the file")
+	kit.Must(s.t, os.Chmod(n.relay.File("virtual"), 0o644))
+	awaitEntry(s.t, n.Agent, "virtual", "sales@example.com")
 }
 
 // adviseOnUnfinishedMigration follows the manual, which migrates one relay after the other.

@@ -146,8 +146,8 @@ func TestAdopt_Directory(t *testing.T) {
 	}
 }
 
-// TestAdopt_GeneratedFile ensures that status and route name an adopted file that has changed, and that the line which they
-// suggest brings the change into the table.
+// TestAdopt_GeneratedFile ensures that status and route name a migrated file that a program has rewritten, and that watch_file brings the
+// change into the table.
 func TestAdopt_GeneratedFile(t *testing.T) {
 	t.Parallel()
 	site := newSite(t)
@@ -158,8 +158,9 @@ func TestAdopt_GeneratedFile(t *testing.T) {
 		t.Errorf("before a change: %s", out)
 	}
 
-	clitest.WriteFile(t, path, []byte("x.test smtp:[y.test]\nlist.test lmtp:[y.test]\n"))
-	line := "watch_file = transport=" + path
+	kit.Must(t, os.Chmod(path, 0o666)) // The program is not root.
+	kit.Must(t, os.WriteFile(path, []byte("x.test smtp:[y.test]\nlist.test lmtp:[y.test]\n"), 0))
+	line := "the edit of " + path + " is held"
 	testkit.Eventually(t, "status has "+line, func() error {
 		if out := n.OK("status"); !strings.Contains(out, line) {
 			return os.ErrNotExist

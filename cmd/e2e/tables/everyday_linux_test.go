@@ -180,6 +180,40 @@ func TestEveryday_Lists(t *testing.T) {
 	d.sees("members list --verbose", cli.ExitOK, "... n1/...")
 }
 
+// TestEveryday_Merge ensures that merge says what has become of an edit, and that a held one comes with both decisions.
+func TestEveryday_Merge(t *testing.T) {
+	kit.NeedPostfix(t)
+	t.Parallel()
+	dir := kit.ShortDir(t)
+	file := filepath.Join(dir, "staff")
+	writeOldFile(t, filepath.Join(dir, "master.cf"), mailSiteMasterCF)
+	writeOldFile(t, filepath.Join(dir, "main.cf"), "compatibility_level = 3.6\nalias_maps =\nvirtual_alias_maps = hash:"+file+"\n")
+	edit := func(count int) {
+		writeOldFile(t, file, manyEntries(count))
+		if out, code := kit.Command(t, "", kit.PostfixCommand("postmap"), "-c", dir, "hash:"+file); code != 0 {
+			t.Fatalf("postmap: exit code %d\n%s", code, out)
+		}
+	}
+	edit(3)
+	d := newDesk(t, "--postfix-config", dir)
+	d.sees("merge", cli.ExitOK, "This relay has no migrated files. ... postraft adopt --apply ...")
+	d.OK("adopt", "--yes", "--config-dir", dir, "--lines", "change")
+	d.sees("merge", cli.ExitOK, file+" has no edits to merge.")
+	d.sees("merge "+file+"s", cli.ExitUsage, "... is not a migrated file on this relay...")
+
+	edit(4)
+	d.sees("merge "+file, cli.ExitOK, "Merged "+file+` into staff: 1 added, 0 changed, 0 deleted.
+		added: "user3@example.com" ...To undo: postraft undo --index ...`)
+	edit(1)
+	d.sees("merge staff", 1, "... The edit of "+file+` is held, because the file has lost more than half of its entries.
+		A merge would change the table staff: 0 added, 0 changed, 3 deleted.
+		deleted: "user1@example.com", "user2@example.com", "user3@example.com" ...
+		If the file is right: postraft merge --force ...
+		If the table is right: postraft merge --discard ...`)
+	d.sees("merge --force", cli.ExitOK, "Merged "+file+" into staff: 0 added, 0 changed, 3 deleted. ... To undo: postraft undo ...")
+	d.sees("merge --discard", cli.ExitOK, "... No version was held, so there was nothing to discard.")
+}
+
 // TestEveryday_Route ensures that a trace says in a sentence which rules it has not checked.
 func TestEveryday_Route(t *testing.T) {
 	t.Parallel()

@@ -119,7 +119,7 @@
       register: adopted
       check_mode: false
       changed_when: adopted.rc == 0 and (adopted.stdout | from_json)['pending' if ansible_check_mode else 'changed']
-    - name: Show its warnings, and its merges of edited files with their keys and their undo
+    - name: Show its warnings, such as those of held edits, and the entries that its options have overwritten
       vars:
         result: "{{ adopted.stdout | from_json }}"
         merges: "{{ result['file_edits' if ansible_check_mode else 'merges'] | default([]) }}"
