@@ -1,6 +1,7 @@
 package migration
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -68,13 +69,9 @@ func compareFrontEnds(live Live) []Difference {
 
 func compareReplacements(record *Record, live Live) []Difference {
 	var differences []Difference
-	lists := map[string]tableList{} // by parameter
+	lists := live.listsOf(record)
 	for _, x := range record.ActiveReplacements() {
-		list, isParsed := lists[x.Parameter]
-		if !isParsed {
-			list = live.parseList(record, x.Parameter)
-			lists[x.Parameter] = list
-		}
+		list := lists[x.Parameter]
 		if table := live.findRevertedTable(list, x); table != "" {
 			text := fmt.Sprintf("%s in %s names %s again, so Postfix misses the changes of table %s",
 				x.Parameter, fileOf(x.Parameter), table, x.RaftTable)
@@ -146,7 +143,9 @@ func (l Live) IsMigrated(record *Record) bool {
 		return record.State == Migrated
 	}
 	hasFrontEnd := slices.ContainsFunc(l.proxymapServices(), l.isFrontEnd)
-	return slices.ContainsFunc(record.ActiveReplacements(), func(x Replacement) bool { return hasFrontEnd || l.isInEffect(record, x) })
+	lists := l.listsOf(record)
+	isInEffect := func(x Replacement) bool { return hasFrontEnd || lists[x.Parameter].raftTables[x.RaftTable] }
+	return slices.ContainsFunc(record.ActiveReplacements(), isInEffect)
 }
 
 // OriginalOf returns the expanded name of an original table, without "proxy:". It is zero if the name is invalid.
@@ -160,21 +159,19 @@ func (l Live) HasLostVariable(x Replacement) bool {
 	return slices.ContainsFunc(maincf.References(x.Original), func(name string) bool { return l.definitionOf(name) == "" })
 }
 
-// RevertedTo returns the original table if its parameter names it instead of the raft table, and otherwise "". The type may have changed,
-// as when a template has moved from hash to lmdb.
-func (l Live) RevertedTo(record *Record, x Replacement) string {
-	return l.findRevertedTable(l.parseList(record, x.Parameter), x)
-}
-
-// AddedAgain returns the original table if its parameter names it beside the raft table, and otherwise "". An installer causes that if it
-// appends its table whenever it misses it. A file that is watched or excepted is there on purpose.
-func (l Live) AddedAgain(record *Record, x Replacement) string {
-	return l.findTableAddedAgain(l.parseList(record, x.Parameter), record, x)
-}
-
-// isInEffect reports whether the parameter of a replacement names its raft table, or a mirror of it.
-func (l Live) isInEffect(record *Record, x Replacement) bool {
-	return l.parseList(record, x.Parameter).raftTables[x.RaftTable]
+// ReturnedOriginals returns the original table for each active replacement whose parameter names it again, instead of the raft table or
+// beside it. The type may have changed, as when a template has moved from hash to lmdb. A file that is watched or excepted is there on
+// purpose.
+func (l Live) ReturnedOriginals(record *Record) map[Replacement]string {
+	returned := map[Replacement]string{}
+	lists := l.listsOf(record)
+	for _, x := range record.ActiveReplacements() {
+		list := lists[x.Parameter]
+		if table := cmp.Or(l.findRevertedTable(list, x), l.findTableAddedAgain(list, record, x)); table != "" {
+			returned[x] = table
+		}
+	}
+	return returned
 }
 
 // reads reports whether a recorded parameter names a mirror.

@@ -15,11 +15,11 @@ func TestRecord_OriginalInAnyParameter(t *testing.T) {
 	}
 }
 
-// TestRecord_UsesTable ensures that a table is in use through a replacement or an alias, until that is undone.
-func TestRecord_UsesTable(t *testing.T) {
+// TestRecord_UsedTables ensures that a table is in use through a replacement or an alias, until that is undone.
+func TestRecord_UsedTables(t *testing.T) {
 	record := ParseRecord([]byte(migratedRecord))
 	for table, want := range map[string]bool{"virtual": true, "people": true, "own": false, "other": false} {
-		if got := record.UsesTable(table); got != want {
+		if got := record.UsedTables()[table]; got != want {
 			t.Errorf("%s: got %v", table, got)
 		}
 	}

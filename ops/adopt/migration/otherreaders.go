@@ -65,6 +65,8 @@ func originalsReadBy(config *conf.Config, originals []api.AdoptedFile) map[strin
 		return nil
 	}
 	files := sync.OnceValue(func() []os.FileInfo { return statEach(originals) })
+	recorded := record.UsedTables()
+	named := sync.OnceValue(mta.Setup{Config: config}.RaftTableUses) // A migration by hand may have left no record.
 	tables := map[string]string{}
 	for _, use := range conf.TablesOf(config.UsedServices()) {
 		table := dict.TrimProxy(use.Table)
@@ -75,7 +77,7 @@ func originalsReadBy(config *conf.Config, originals []api.AdoptedFile) map[strin
 			continue
 		}
 		i := indexOfFile(files(), path, dbfile.FileOf(table))
-		if i >= 0 && !record.UsesTable(originals[i].Table) && !namesRaftTable(config, originals[i].Table) {
+		if i >= 0 && !recorded[originals[i].Table] && len(named()[originals[i].Table]) == 0 {
 			tables[table] = originals[i].Table
 		}
 	}
@@ -96,11 +98,6 @@ func indexOfFile(files []os.FileInfo, textPath, databasePath string) int {
 	text, _ := os.Stat(textPath) // os.SameFile is false for the nil that an error yields.
 	database, _ := os.Stat(databasePath)
 	return slices.IndexFunc(files, func(file os.FileInfo) bool { return os.SameFile(file, text) || os.SameFile(file, database) })
-}
-
-// namesRaftTable reports whether an instance uses a raft table, as it does after a migration by hand that has left no record.
-func namesRaftTable(config *conf.Config, raftTable string) bool {
-	return len(mta.Setup{Config: config}.RaftTableUses()[raftTable]) > 0
 }
 
 // Summary says what is wrong with the instance.

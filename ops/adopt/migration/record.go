@@ -136,13 +136,22 @@ func (r *Record) ActiveReplacements() []Replacement {
 	return active
 }
 
-// UsesTable reports whether the instance should be using the entries of a raft table: in a parameter, under an alias, or in the file that
+// UsedTables returns the set of raft tables whose entries the instance should be using: in a parameter, under an alias, or in the file that
 // is published as that table.
-func (r *Record) UsesTable(raftTable string) bool {
-	isWatched := r.WatchedFiles[raftTable] != ""
-	isInParameter := slices.ContainsFunc(r.ActiveReplacements(), func(x Replacement) bool { return x.RaftTable == raftTable })
-	isAliased := slices.Contains(slices.Collect(maps.Values(r.Aliases)), raftTable)
-	return isWatched || isInParameter || isAliased
+func (r *Record) UsedTables() map[string]bool {
+	used := map[string]bool{}
+	for _, x := range r.ActiveReplacements() {
+		used[x.RaftTable] = true
+	}
+	for _, raftTable := range r.Aliases {
+		used[raftTable] = true
+	}
+	for raftTable, file := range r.WatchedFiles {
+		if file != "" {
+			used[raftTable] = true
+		}
+	}
+	return used
 }
 
 // HasMirror reports whether the migration has set up the table type:path as a mirror of a raft table.

@@ -30,6 +30,17 @@ type tableList struct {
 	tablesByPath map[string][]string
 }
 
+// listsOf parses each parameter that has an active replacement.
+func (l Live) listsOf(record *Record) map[string]tableList {
+	lists := map[string]tableList{}
+	for _, x := range record.ActiveReplacements() {
+		if _, isParsed := lists[x.Parameter]; !isParsed {
+			lists[x.Parameter] = l.parseList(record, x.Parameter)
+		}
+	}
+	return lists
+}
+
 // parseList parses the present value of a parameter.
 func (l Live) parseList(record *Record, parameter string) tableList {
 	list := tableList{raftTables: map[string]bool{}, tablesByPath: map[string][]string{}}

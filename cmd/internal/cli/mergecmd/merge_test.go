@@ -76,7 +76,7 @@ func TestMerge_Report(t *testing.T) {
 	recent := &api.LastMerge{Time: time.Now(), Index: 58, KeyChanges: added, Warnings: []string{"take care"}}
 	old := &api.LastMerge{Time: time.Date(2020, 1, 2, 3, 4, 5, 0, time.UTC), Index: 58, KeyChanges: added}
 	const keysAndUndo = "1 added, 0 changed, 0 deleted.\n  added: \"bob\"\nTo undo: postraft undo --index 58\n"
-	const decisions = "If the file is right:  postraft merge --force /v\nIf the table is right: postraft merge --discard /v\n"
+	const decisions = "If the file is right: postraft merge --force /v\nIf the table is right: postraft merge --discard /v\n"
 	unreadable := &api.HeldVersion{Reason: api.HeldUnreadable, Cause: "line 3\nis bad"}
 	for name, test := range map[string]struct {
 		file       api.FileMerge

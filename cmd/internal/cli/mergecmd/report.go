@@ -173,8 +173,8 @@ func (c *mergeCommand) printHeld(file api.FileMerge) {
 		c.PrintWrapped("Its entries are unknown, so it can be neither forced nor discarded.")
 		return
 	}
-	c.Printf("If the file is right:  %s", c.suggestDecision(api.MergeForce, file))
-	c.Printf("If the table is right: %s", c.suggestDecision(api.MergeDiscard, file))
+	c.PrintSteps("", "If the file is right: "+c.suggestDecision(api.MergeForce, file).String())
+	c.PrintSteps("", "If the table is right: "+c.suggestDecision(api.MergeDiscard, file).String())
 }
 
 func (c *mergeCommand) suggestDecision(action api.MergeAction, file api.FileMerge) app.Suggestion {

@@ -60,9 +60,12 @@ func (r *Relay) prepareMirrorDir(ctx context.Context, p *plan.Plan) error {
 // verifyAgent waits until the agent has written the mirrors of a plan, and makes it read the sources once.
 func (r *Relay) verifyAgent(ctx context.Context, p *plan.Plan) error {
 	start := time.Now()
+	var mirrors map[string]api.MirrorState // from the last status, which describes all of them
 	for _, t := range p.Tables {
-		if t.Mirror != "" {
-			if err := r.awaitMirror(ctx, t.Mirror, start); err != nil {
+		if t.Mirror != "" && !isWritten(mirrors[t.Mirror]) {
+			var err error
+			mirrors, err = r.awaitMirror(ctx, t.Mirror, start)
+			if err != nil {
 				return fmt.Errorf("mirror %s: %w", t.Mirror, err)
 			}
 		}
@@ -86,36 +89,46 @@ func (r *Relay) verifySource(ctx context.Context, raftTable string) error {
 	return err
 }
 
-// awaitMirror waits until the agent has tried to write a mirror after a given time, and returns the result. An earlier failure does not
-// count, because this run may have removed its cause.
-func (r *Relay) awaitMirror(ctx context.Context, target string, since time.Time) error {
+// awaitMirror waits until the agent has tried to write a mirror after a given time, and fails if that attempt has. An earlier failure does
+// not count, because this run may have removed its cause. The result has the states of all mirrors, by target.
+func (r *Relay) awaitMirror(ctx context.Context, target string, since time.Time) (map[string]api.MirrorState, error) {
+	var mirrors map[string]api.MirrorState
 	var result error
 	err := rollout.Retry(ctx, mirrorTimeout, func() error {
 		status, err := r.config.Agent.Status(ctx)
 		if err != nil {
 			return err
 		}
-		i := slices.IndexFunc(status.Mirrors, func(m api.MirrorState) bool { return m.Target == target })
+		mirrors = map[string]api.MirrorState{}
+		for _, mirror := range status.Mirrors {
+			mirrors[mirror.Target] = mirror
+		}
+		mirror, exists := mirrors[target]
 		switch {
-		case i < 0:
+		case !exists:
 			result = errors.New("the agent does not have this setting")
-		case isWritePending(status.Mirrors[i], since):
+		case isWritePending(mirror, since):
 			return fmt.Errorf("it was not written within %v", mirrorTimeout)
-		case status.Mirrors[i].Error != "":
-			result = errors.New(status.Mirrors[i].Error)
+		case mirror.Error != "":
+			result = errors.New(mirror.Error)
 		}
 		return nil
 	})
-	return errors.Join(err, result)
+	return mirrors, errors.Join(err, result)
 }
 
-// isWritePending reports whether the agent has neither written a mirror, nor failed to since a given time. The agent reports a mirror as
-// stale only in place of current, so a stale one has been written too.
+// isWritten reports whether the agent's last attempt to write a mirror has succeeded. The agent reports a mirror as stale only in place of
+// current, so a stale one has been written too.
+func isWritten(mirror api.MirrorState) bool {
+	return mirror.Error == "" && (mirror.Current || mirror.Stale)
+}
+
+// isWritePending reports whether the agent has neither written a mirror, nor failed to since a given time.
 func isWritePending(mirror api.MirrorState, since time.Time) bool {
 	if mirror.Error != "" {
 		return mirror.FailedAt.Before(since)
 	}
-	return !mirror.Current && !mirror.Stale
+	return !isWritten(mirror)
 }
 
 // verifyStamps fails unless Postfix can read the stamps of a plan. A missing one would make all lookups in its list fail.

@@ -13,14 +13,12 @@ package apply
 
 import (
 	"context"
-	"slices"
 	"strings"
 
 	"postraft/ops/adopt/internal/load"
 	"postraft/ops/adopt/internal/observe"
 	"postraft/ops/adopt/internal/plan"
 	"postraft/ops/adopt/verify"
-	"postraft/ops/api"
 )
 
 // A comparison says how much of Postfix's answers must equal those of a raft table.
@@ -40,8 +38,32 @@ const (
 	lookUpExistingKeys
 )
 
+// relayConditions has the facts that decide how much can be compared.
+type relayConditions struct {
+	hasOriginalOnServer map[string]bool // by raft table, including those of earlier migrations
+	isStale             map[string]bool // by raft table; a table is stale if an import was refused, for example
+	hasFallbackCopies   bool
+}
+
+// readConditions queries the agent. Its status describes all tables, so a caller does not repeat this for each of them.
+func (r *Relay) readConditions(ctx context.Context, p *plan.Plan) relayConditions {
+	status, _ := r.config.Agent.Status(ctx) // The lookups that follow report a failure of the agent.
+	conditions := relayConditions{
+		hasOriginalOnServer: map[string]bool{},
+		isStale:             map[string]bool{},
+		hasFallbackCopies:   len(status.Fallbacks) > 0,
+	}
+	for raftTable := range p.Originals(p.Shared()) {
+		conditions.hasOriginalOnServer[raftTable] = true
+	}
+	for _, stale := range status.StaleTables {
+		conditions.isStale[stale.Table] = true
+	}
+	return conditions
+}
+
 // verifyName fails unless Postfix gets the answers of a table's raft table under the given name.
-func (r *Relay) verifyName(ctx context.Context, p *plan.Plan, t *plan.Table, name string, sample *load.Source) error {
+func (r *Relay) verifyName(ctx context.Context, conditions relayConditions, t *plan.Table, name string, sample *load.Source) error {
 	raftTable := t.AnsweredBy()
 	askRaft := func(keys []string) ([]load.Answer, error) {
 		return load.Raft(ctx, r.config.Agent, raftTable, keys, r.Host.Settings.UTF8())
@@ -49,7 +71,7 @@ func (r *Relay) verifyName(ctx context.Context, p *plan.Plan, t *plan.Table, nam
 	askPostfix := verify.AskPostfix(ctx, r.postfix, name)
 
 	var actual verify.Lookup
-	switch r.chooseComparison(ctx, p, raftTable, name) {
+	switch conditions.chooseComparison(raftTable, name) {
 	case compareAllKeys:
 		actual = askPostfix
 	case compareExistingKeys:
@@ -66,35 +88,21 @@ func (r *Relay) verifyName(ctx context.Context, p *plan.Plan, t *plan.Table, nam
 }
 
 // chooseComparison returns the strictest comparison that a healthy relay passes when Postfix looks up a raft table under the given name.
-func (r *Relay) chooseComparison(ctx context.Context, p *plan.Plan, raftTable, name string) comparison {
-	tablesToMigrate := p.Shared()
-	originalsOnServers := p.Originals(tablesToMigrate) // by raft table, including those of earlier migrations
-	_, hasOriginalOnServer := originalsOnServers[raftTable]
+func (c relayConditions) chooseComparison(raftTable, name string) comparison {
+	hasOriginalOnServer := c.hasOriginalOnServer[raftTable]
 	namesRaftTable := strings.HasPrefix(name, observe.RaftPrefix)
-	isStale, hasFallbackCopies := r.causesOfDeferral(ctx, raftTable)
-	relayUsesServers := len(originalsOnServers) > 0 || hasFallbackCopies
+	relayUsesServers := len(c.hasOriginalOnServer) > 0 || c.hasFallbackCopies
 
 	switch {
 	case hasOriginalOnServer && namesRaftTable:
 		return lookUpExistingKeys // The answers may come from the original.
-	case hasOriginalOnServer || isStale:
+	case hasOriginalOnServer || c.isStale[raftTable]:
 		return compareExistingKeys // A missing key may be found in the original, or be deferred.
 	case relayUsesServers:
 		return probeAndCompareExistingKeys // A missing key may be deferred because of an outage.
 	default:
 		return compareAllKeys
 	}
-}
-
-// causesOfDeferral queries the agent for two reasons why a missing key may be deferred. The raft table may be stale, for example because an
-// import was refused. Or the relay may have fallback copies.
-func (r *Relay) causesOfDeferral(ctx context.Context, raftTable string) (isStale, hasFallbackCopies bool) {
-	status, err := r.config.Agent.Status(ctx)
-	if err != nil {
-		return false, false // The lookups that follow report the failure of the agent.
-	}
-	isStale = slices.ContainsFunc(status.StaleTables, func(stale api.StaleTable) bool { return stale.Table == raftTable })
-	return isStale, len(status.Fallbacks) > 0
 }
 
 // askPostfixForExistingKeys returns a lookup that gives Postfix's answer for each key that exists in the raft table, and "not found" for

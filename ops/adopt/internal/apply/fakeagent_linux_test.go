@@ -9,6 +9,7 @@ package apply
 import (
 	"bytes"
 	"encoding/json"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -56,12 +57,16 @@ func (a *fakeAgent) reply(request string, body []byte) any {
 	case request == "POST commands":
 		a.noteCommand(body)
 	case request == "POST adopted":
-		a.transcript.note("    agent: check, and track the files " + strings.TrimSpace(string(body)))
+		files := readAtField.ReplaceAllString(strings.TrimSpace(string(body)), `"read_at":"TIME"`)
+		a.transcript.note("    agent: check, and track the files " + files)
 	case !strings.HasPrefix(request, "GET"):
 		a.transcript.note("    agent: " + request)
 	}
 	return struct{}{}
 }
+
+// readAtField matches the time in the record of a file, which differs in each run.
+var readAtField = regexp.MustCompile(`"read_at":"[^"]*"`)
 
 // noteCommand records a write to the cluster. The only expected write drops a table.
 func (a *fakeAgent) noteCommand(body []byte) {

@@ -63,7 +63,9 @@ func TestRelay_VerifyName(t *testing.T) {
 	relay := &Relay{Host: p.Observed, config: Config{Agent: agent}, postfix: adopttest.NewPostfix(t).Run}
 	sample, err := relay.sampleOf(t.Context(), p.Tables[0])
 	adopttest.Must(t, err)
-	verifyAs := func(name string) error { return relay.verifyName(t.Context(), p, p.Tables[0], name, sample) }
+	verifyAs := func(name string) error {
+		return relay.verifyName(t.Context(), relay.readConditions(t.Context(), p), p.Tables[0], name, sample)
+	}
 
 	adopttest.Must(t, verifyAs("inline:{ann=new}"))
 
@@ -84,7 +86,9 @@ func TestRelay_VerifyNameBesideDatabase(t *testing.T) {
 	relay := &Relay{Host: p.Observed, config: Config{Agent: agent}, postfix: adopttest.NewPostfix(t).Run}
 	sample, err := relay.sampleOf(t.Context(), p.Tables[0])
 	adopttest.Must(t, err)
-	verifyAs := func(name string) error { return relay.verifyName(t.Context(), p, p.Tables[0], name, sample) }
+	verifyAs := func(name string) error {
+		return relay.verifyName(t.Context(), relay.readConditions(t.Context(), p), p.Tables[0], name, sample)
+	}
 
 	const defersAddresses = "pipemap:{inline:{postmaster@example.com=unknown},fail:outage}"
 	adopttest.Must(t, verifyAs(defersAddresses))

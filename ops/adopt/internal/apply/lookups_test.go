@@ -32,8 +32,8 @@ func TestRelay_VerifyServer(t *testing.T) {
 	})
 }
 
-// TestRelay_CausesOfDeferral ensures that a table is excused from answering for unknown keys only if it is stale, or beside a fallback copy.
-func TestRelay_CausesOfDeferral(t *testing.T) {
+// TestRelay_ReadConditions ensures that a table is excused from answering for unknown keys only if it is stale, or beside a fallback copy.
+func TestRelay_ReadConditions(t *testing.T) {
 	for name, test := range map[string]struct {
 		status                api.Status
 		wantStale, wantCopies bool
@@ -43,7 +43,11 @@ func TestRelay_CausesOfDeferral(t *testing.T) {
 		"beside a copy":          {status: api.Status{Fallbacks: []api.FallbackState{{Table: "mysql:/etc/postfix/aliases.cf"}}}, wantCopies: true},
 	} {
 		relay := &Relay{config: Config{Agent: adopttest.ScriptedAgent(t, func(string) any { return test.status })}}
-		isStale, hasCopies := relay.causesOfDeferral(t.Context(), "virtual")
+		p, err := plan.New(adopttest.Host(t, ""), plan.Options{})
+		adopttest.Must(t, err)
+		conditions := relay.readConditions(t.Context(), p)
+		isStale := conditions.isStale["virtual"]
+		hasCopies := conditions.hasFallbackCopies
 		adopttest.WantEqual(t, name+": isStale", isStale, test.wantStale)
 		adopttest.WantEqual(t, name+": hasCopies", hasCopies, test.wantCopies)
 	}

@@ -84,6 +84,7 @@ func verifyChrootedServices(ctx context.Context, settings *observe.Settings) err
 
 // verifyRaftLookups fails unless Postfix gets the answers of each raft table under every name that the migration gives it.
 func (r *Relay) verifyRaftLookups(ctx context.Context, p *plan.Plan) error {
+	conditions := r.readConditions(ctx, p)
 	for _, t := range p.Tables {
 		if t.HasFailedComparison() {
 			continue // The migration does not switch this table.
@@ -93,7 +94,13 @@ func (r *Relay) verifyRaftLookups(ctx context.Context, p *plan.Plan) error {
 			if err != nil {
 				return err
 			}
-			err = awaitAgreement(ctx, func() error { return r.verifyName(ctx, p, t, name, sample) })
+			err = awaitAgreement(ctx, func() error {
+				err := r.verifyName(ctx, conditions, t, name, sample)
+				if err != nil {
+					conditions = r.readConditions(ctx, p) // The table may have become stale meanwhile.
+				}
+				return err
+			})
 			if err != nil {
 				return err
 			}

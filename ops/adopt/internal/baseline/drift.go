@@ -1,7 +1,6 @@
 package baseline
 
 import (
-	"cmp"
 	"slices"
 
 	"postraft/dict/maincf"
@@ -30,11 +29,15 @@ type Drift struct {
 
 // findDrifts returns the drifts of the baseline. If several raft tables have replaced one use over time, the latest counts.
 func (b *Baseline) findDrifts(current migration.Live) []Drift {
-	tables := b.Scan()
+	tablesByName := map[string]*usage.Found{}
+	for _, t := range b.Scan() {
+		tablesByName[t.Name.String()] = t
+	}
+	returned := current.ReturnedOriginals(b.Record)
 	var found []Drift
 	isFound := map[*usage.Use]bool{}
 	for _, replacement := range slices.Backward(b.Record.ActiveReplacements()) {
-		original := tables.Named(cmp.Or(current.RevertedTo(b.Record, replacement), current.AddedAgain(b.Record, replacement)))
+		original := tablesByName[returned[replacement]]
 		if original == nil {
 			continue
 		}

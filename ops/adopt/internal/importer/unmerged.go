@@ -71,6 +71,7 @@ func tablesToAskFor(p *plan.Plan, wanted *migration.Record, originals []adoptedf
 	for _, t := range p.Shared() {
 		isOverwritten[t.RaftTable] = p.Options.Replace
 	}
+	isUsed := wanted.UsedTables()
 	var tables []string
 	for _, original := range originals {
 		name := original.Table
@@ -78,7 +79,7 @@ func tablesToAskFor(p *plan.Plan, wanted *migration.Record, originals []adoptedf
 			continue
 		}
 		// The agent also tracks the files of other Postfix instances, which only --repair covers.
-		isInScope := p.Options.Repair || wanted.UsesTable(name)
+		isInScope := p.Options.Repair || isUsed[name]
 		if isInScope && p.Observed.Agent.HasTable(name) && !p.IsWatchedHere(name) {
 			tables = append(tables, name)
 		}

@@ -131,7 +131,10 @@ func (p *Plan) recordException(word string) error {
 
 // recordedName returns the raft table that should have replaced a table in one of its parameters, or "".
 func (p *Plan) recordedName(t *Table) string {
-	for _, replacement := range slices.Backward(p.Record.ActiveReplacements()) {
+	for _, replacement := range slices.Backward(p.Record.Replacements) {
+		if replacement.IsUndone {
+			continue
+		}
 		isInParameter := slices.ContainsFunc(t.Uses, func(u *Use) bool { return u.Parameter.String() == replacement.Parameter })
 		if isInParameter && p.ExpandOriginal(replacement) == t.Name.String() {
 			return replacement.RaftTable

@@ -221,8 +221,9 @@ func (p *Plan) UnwatchedOriginals(wanted *Wanted) []api.AdoptedFile {
 			files = append(files, t.Original())
 		}
 	}
+	isUsed := wanted.Record.UsedTables()
 	for _, original := range p.TrackedOriginals() {
-		if wanted.Record.UsesTable(original.Table) {
+		if isUsed[original.Table] {
 			files = append(files, original.AdoptedFile)
 		}
 	}
