@@ -76,6 +76,9 @@ func (m *Monitor) recordBounceCheck(table string, check bounceCheck, isCorrected
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	report := &m.originals.Files[table].Report
+	if report.Last != nil && report.Last.Index > check.index {
+		return // The check has missed a merge, which may have brought the same problem back.
+	}
 	report.Bounces = slices.DeleteFunc(report.Bounces, isCorrected)
 	check.isConfirmed = len(report.Bounces) > 0
 	m.bounceChecks[table] = check

@@ -75,7 +75,7 @@ func TestMerge_Report(t *testing.T) {
 	added := api.KeyChanges{Added: []string{"bob"}, AddedCount: 1}
 	recent := &api.LastMerge{Time: time.Now(), Index: 58, KeyChanges: added, Warnings: []string{"take care"}}
 	old := &api.LastMerge{Time: time.Date(2020, 1, 2, 3, 4, 5, 0, time.UTC), Index: 58, KeyChanges: added}
-	const keysAndUndo = "1 added, 0 changed, 0 deleted.\n  added: \"bob\"\nTo undo: postraft undo --index 58\n"
+	const keys = "1 added, 0 changed, 0 deleted.\n  added: \"bob\"\n"
 	const decisions = "If the file is right: postraft merge --force /v\nIf the table is right: postraft merge --discard /v\n"
 	unreadable := &api.HeldVersion{Reason: api.HeldUnreadable, Cause: "line 3\nis bad"}
 	for name, test := range map[string]struct {
@@ -86,8 +86,15 @@ func TestMerge_Report(t *testing.T) {
 		wantHeld   bool
 	}{
 		"no edit": {want: "There is no edit to merge in /v.\n"},
-		"recent":  {file: api.FileMerge{Last: recent}, want: "Merged /v into t: " + keysAndUndo, wantStderr: "postraft: warning: take care\n"},
-		"old":     {file: api.FileMerge{Last: old}, want: "The last merge of /v into t was earlier (2020-01-02T03:04:05Z): " + keysAndUndo},
+		"recent": {
+			file:       api.FileMerge{Last: recent},
+			want:       "Merged /v into t: " + keys + "To undo: postraft undo --index 58\n",
+			wantStderr: "postraft: warning: take care\n",
+		},
+		"old": {
+			file: api.FileMerge{Last: old},
+			want: "The last merge of /v into t was earlier (2020-01-02T03:04:05Z): " + keys + "To undo that merge: postraft undo --index 58\n",
+		},
 		"held": {
 			file: api.FileMerge{Held: &api.HeldVersion{Reason: api.HeldLostMost, Cause: "it is small", Remedy: "restore it", Digest: "d", KeyChanges: added}},
 			want: "The edit of /v is held, because it is small.\nA merge would change the table t: 1 added, 0 changed, 0 deleted.\n" +

@@ -115,7 +115,11 @@ func (c *mergeCommand) printLastMerge(ctx context.Context, file api.FileMerge, s
 	if file.Outcome == api.MergeForce {
 		undo = undo.With(c.UndoFlags(ctx, file.Table)...)
 	}
-	c.Printf("To undo: %s", undo)
+	if isNews {
+		c.Printf("To undo: %s", undo)
+	} else {
+		c.Printf("To undo that merge: %s", undo) // The operator must not take it for the undo of what follows.
+	}
 }
 
 func (c *mergeCommand) printKeys(changes api.KeyChanges) {

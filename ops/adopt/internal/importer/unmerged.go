@@ -120,6 +120,8 @@ func (o *OriginalEdits) planUnmerged(p *plan.Plan, file api.FileMerge) error {
 	switch {
 	case isToBeWatched && (p.Options.Keep || p.Options.Replace):
 		// The operator has chosen the file, and republish.go says whether it may overwrite the table.
+	case isToBeWatched && !p.IsEditedByPeople(o.originals[file.Table].AdoptedFile):
+		// A program's file gets no hand-back. republish.go compares it with the table, and names the entries that it would overwrite.
 	case isToBeWatched && isMergeable:
 		// A hand-back would overwrite the held version.
 		return api.Errorf(api.BadData, "--watch %s: %s", file.Table, o.describeHold(file)).
