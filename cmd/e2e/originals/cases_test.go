@@ -26,6 +26,9 @@ func TestScripts(t *testing.T) {
 	t.Parallel()
 	scripts := slices.Concat(editScripts(), holdScripts())
 	relays := newRelays(t, 2)
+	for _, r := range relays {
+		r.Agent.Args = append(r.Agent.Args, "--heartbeat-timeout", "2s") // "postraft merge" fails during an election.
+	}
 	for _, s := range scripts {
 		k := kindNamed(cmp.Or(s.kind, "hash"))
 		for _, r := range relays {

@@ -121,11 +121,12 @@ func letOthersWrite(f, _ *files) {
 }
 
 func editBesideWatchedFile(first, second *files) {
-	first.t.Log(first.postraft(append(first.relay.ApplyArgs("--repair", "--watch", first.table), "--yes")...))
+	first.postraft(append(first.relay.ApplyArgs("--repair", "--watch", first.table), "--yes")...)
 	first.relay.backdateMainCF()
 	testkit.Eventually(second.t, "the second relay to know the owner", func() error {
-		if sources := second.postraft("source", "list"); !strings.Contains(sources, first.table) {
-			return fmt.Errorf("the sources are:\n%s", sources)
+		described, err := second.relay.admin.Configuration(second.t.Context())
+		if len(described.Watchers[first.table]) == 0 {
+			return fmt.Errorf("the watchers are %v, %v", described.Watchers, err)
 		}
 		return nil
 	})

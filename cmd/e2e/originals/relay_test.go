@@ -76,7 +76,7 @@ func newRelay(t *testing.T, agent *kit.Agent) *relay {
 	r.Mkdir("tables", "root", 0o755)
 	r.Mkdir("tables/hidden", "root", 0o700)
 	kit.WriteSettled(t, r.Path("tables/main.cf"), r.BaseSettings())
-	kit.WriteSettled(t, r.Path("postraft.cf"), "log_level = info\nheartbeat_timeout = 2s\n") // An election fails a merge.
+	kit.WriteSettled(t, r.Path("postraft.cf"), "log_level = info\n")
 	agent.Args = append(agent.Args, "--config", r.Path("postraft.cf"))
 	r.Attach(agent)
 	return r

@@ -182,23 +182,20 @@ func TestEveryday_Lists(t *testing.T) {
 
 // TestEveryday_Merge ensures that merge says what has become of an edit, and that a held one comes with both decisions.
 func TestEveryday_Merge(t *testing.T) {
-	kit.NeedPostfix(t)
 	t.Parallel()
-	dir := kit.ShortDir(t)
-	file := filepath.Join(dir, "staff")
-	writeOldFile(t, filepath.Join(dir, "master.cf"), mailSiteMasterCF)
-	writeOldFile(t, filepath.Join(dir, "main.cf"), "compatibility_level = 3.6\nalias_maps =\nvirtual_alias_maps = hash:"+file+"\n")
+	postfix := kit.NewPostfix(t)
+	file := postfix.File("staff")
+	postfix.Write("master.cf", "smtp inet n - n - - smtpd\nproxymap unix - - n - - proxymap\nproxywrite unix - - n - 1 proxymap\n")
+	postfix.Write("main.cf", postfix.BaseSettings()+"alias_maps =\nvirtual_alias_domains =\nvirtual_alias_maps = hash:"+file+"\n")
 	edit := func(count int) {
-		writeOldFile(t, file, manyEntries(count))
-		if out, code := kit.Command(t, "", kit.PostfixCommand("postmap"), "-c", dir, "hash:"+file); code != 0 {
-			t.Fatalf("postmap: exit code %d\n%s", code, out)
-		}
+		postfix.Write("staff", manyEntries(count))
+		postfix.MustRun("postmap", "hash:"+file)
 	}
 	edit(3)
-	d := newDesk(t, "--postfix-config", dir)
-	d.sees("merge", cli.ExitOK, "This relay has no migrated files. ... postraft adopt --apply ...")
-	d.OK("adopt", "--yes", "--config-dir", dir, "--lines", "change")
-	d.sees("merge", cli.ExitOK, file+" has no edits to merge.")
+	d := newDesk(t, "--postfix-config", postfix.Config())
+	d.sees("merge", cli.ExitOK, "This relay has no migrated files, so there is nothing to merge.")
+	d.OK("adopt", "--apply", "--yes", "--config-dir", postfix.Config())
+	d.sees("merge", cli.ExitOK, "There is no edit to merge in "+file+".")
 	d.sees("merge "+file+"s", cli.ExitUsage, "... is not a migrated file on this relay...")
 
 	edit(4)
