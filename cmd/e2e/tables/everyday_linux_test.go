@@ -180,6 +180,37 @@ func TestEveryday_Lists(t *testing.T) {
 	d.sees("members list --verbose", cli.ExitOK, "... n1/...")
 }
 
+// TestEveryday_Merge ensures that merge says what has become of an edit, and that a held one comes with both decisions.
+func TestEveryday_Merge(t *testing.T) {
+	t.Parallel()
+	postfix := kit.NewPostfix(t)
+	file := postfix.File("staff")
+	postfix.Write("master.cf", "smtp inet n - n - - smtpd\nproxymap unix - - n - - proxymap\nproxywrite unix - - n - 1 proxymap\n")
+	postfix.Write("main.cf", postfix.BaseSettings()+"alias_maps =\nvirtual_alias_domains =\nvirtual_alias_maps = hash:"+file+"\n")
+	edit := func(count int) {
+		postfix.Write("staff", manyEntries(count))
+		postfix.MustRun("postmap", "hash:"+file)
+	}
+	edit(3)
+	d := newDesk(t, "--postfix-config", postfix.Config())
+	d.sees("merge", cli.ExitOK, "This relay has no migrated files, so there is nothing to merge.")
+	d.OK("adopt", "--apply", "--yes", "--config-dir", postfix.Config())
+	d.sees("merge", cli.ExitOK, "There is no edit to merge in "+file+".")
+	d.sees("merge "+file+"s", cli.ExitUsage, "... is not a migrated file on this relay...")
+
+	edit(4)
+	d.sees("merge "+file, cli.ExitOK, "Merged "+file+` into staff: 1 added, 0 changed, 0 deleted.
+		added: "user3@example.com" ...To undo: postraft undo --index ...`)
+	edit(1)
+	d.sees("merge staff", 1, "... The edit of "+file+` is held, because the file has lost more than half of its entries.
+		A merge would change the table staff: 0 added, 0 changed, 3 deleted.
+		deleted: "user1@example.com", "user2@example.com", "user3@example.com" ...
+		If the file is right: postraft merge --force ...
+		If the table is right: postraft merge --discard ...`)
+	d.sees("merge --force", cli.ExitOK, "Merged "+file+" into staff: 0 added, 0 changed, 3 deleted. ... To undo: postraft undo ...")
+	d.sees("merge --discard", cli.ExitOK, "... No version was held, so there was nothing to discard.")
+}
+
 // TestEveryday_Route ensures that a trace says in a sentence which rules it has not checked.
 func TestEveryday_Route(t *testing.T) {
 	t.Parallel()

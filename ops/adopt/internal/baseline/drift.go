@@ -1,7 +1,6 @@
 package baseline
 
 import (
-	"cmp"
 	"slices"
 
 	"postraft/dict/maincf"
@@ -30,11 +29,15 @@ type Drift struct {
 
 // findDrifts returns the drifts of the baseline. If several raft tables have replaced one use over time, the latest counts.
 func (b *Baseline) findDrifts(current migration.Live) []Drift {
-	tables := b.Scan()
+	tablesByName := map[string]*usage.Found{}
+	for _, t := range b.Scan() {
+		tablesByName[t.Name.String()] = t
+	}
+	returned := current.ReturnedOriginals(b.Record)
 	var found []Drift
 	isFound := map[*usage.Use]bool{}
 	for _, replacement := range slices.Backward(b.Record.ActiveReplacements()) {
-		original := tables.Named(cmp.Or(current.RevertedTo(b.Record, replacement), current.AddedAgain(b.Record, replacement)))
+		original := tablesByName[returned[replacement]]
 		if original == nil {
 			continue
 		}
@@ -55,8 +58,8 @@ func (b *Baseline) driftsToRepair() []Drift {
 		return nil // The operator wants the originals to be imported again.
 	}
 	if !b.options.Apply {
-		// Somebody may have edited an original since its drift. Only --apply copies such edits to the raft table, so any other plan
-		// must compare the two tables again.
+		// Somebody may have edited an original since its drift. Only --apply reports the edits that the raft table lacks, so any other
+		// plan must compare the two tables again.
 		return nil
 	}
 	current := b.CurrentConfiguration(b.Observed.Agent.Status.Aliases)

@@ -131,7 +131,10 @@ func (p *Plan) recordException(word string) error {
 
 // recordedName returns the raft table that should have replaced a table in one of its parameters, or "".
 func (p *Plan) recordedName(t *Table) string {
-	for _, replacement := range slices.Backward(p.Record.ActiveReplacements()) {
+	for _, replacement := range slices.Backward(p.Record.Replacements) {
+		if replacement.IsUndone {
+			continue
+		}
 		isInParameter := slices.ContainsFunc(t.Uses, func(u *Use) bool { return u.Parameter.String() == replacement.Parameter })
 		if isInParameter && p.ExpandOriginal(replacement) == t.Name.String() {
 			return replacement.RaftTable
@@ -143,9 +146,4 @@ func (p *Plan) recordedName(t *Table) string {
 // IsNamedByOnly reports whether --only names a raft table that an earlier run has migrated, or its original.
 func (p *Plan) IsNamedByOnly(raftTable string) bool {
 	return slices.ContainsFunc(p.Options.Only, func(word string) bool { return p.RefersToRaftTable(word, raftTable) })
-}
-
-// HasLocalAliasesIn reports whether local(8) looks up aliases in a raft table that an earlier run has migrated.
-func (p *Plan) HasLocalAliasesIn(raftTable string) bool {
-	return slices.ContainsFunc(p.Tables, func(t *Table) bool { return t.AnsweredBy() == raftTable && t.IsAliasTable() })
 }

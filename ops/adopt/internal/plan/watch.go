@@ -38,6 +38,8 @@ func (t *Table) Original() api.AdoptedFile {
 	if _, err := os.Stat(t.Name.Map); err != nil {
 		file.Path = t.Source.File
 		file.Database = t.Name.String()
+	} else if dict.DatabaseSuffix(t.Name.Type) != "" {
+		file.IndexedAs = t.Name.String()
 	}
 	return file
 }
@@ -219,8 +221,9 @@ func (p *Plan) UnwatchedOriginals(wanted *Wanted) []api.AdoptedFile {
 			files = append(files, t.Original())
 		}
 	}
+	isUsed := wanted.Record.UsedTables()
 	for _, original := range p.TrackedOriginals() {
-		if wanted.Record.UsesTable(original.Table) {
+		if isUsed[original.Table] {
 			files = append(files, original.AdoptedFile)
 		}
 	}
