@@ -18,7 +18,7 @@ type Condition struct {
 	Text   string // the facts
 	Advice string // what an operator should do; may be empty
 
-	DefersMail    bool // lookups fail, also for known mail
+	DefersMail    bool // lookups fail, also for mail to existing recipients
 	MayAffectMail bool // lookups may get wrong answers
 	NeedsLeader   bool // it ends by itself when the node follows a leader again
 }

@@ -101,7 +101,7 @@ type Lister interface {
 	Entries(table string) iter.Seq2[[]byte, []byte]
 }
 
-// Targets is the set of addresses that Postfix looks up in the aliases on behalf of known mail. The zero value is empty.
+// Targets is the set of addresses that Postfix looks up in the aliases on behalf of mail to existing recipients. The zero value is empty.
 type Targets struct {
 	seed   maphash.Seed
 	hashes []uint64 // sorted; a collision merely exempts another address from the rule

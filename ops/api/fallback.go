@@ -32,7 +32,7 @@ const (
 	WithoutAgent  = "the agent"
 )
 
-// A Dependency says whether a Postfix instance handles known mail without one thing that it uses.
+// A Dependency says whether a Postfix instance handles mail to existing recipients without one thing that it uses.
 type Dependency struct {
 	Instance  string     `json:"instance"` // its configuration directory
 	Without   string     `json:"without"`  // WithoutQuorum, WithoutAgent, or the description of a database
@@ -50,7 +50,7 @@ type Dependency struct {
 	Rehearsal *Rehearsal `json:"rehearsal,omitempty"`
 }
 
-// String returns a clause such as "without the agent, known mail flows".
+// String returns a clause such as "without the agent, mail to existing recipients is accepted".
 func (d Dependency) String() string {
 	var deferring, unknown, delaying []string
 	for _, obstacle := range d.Obstacles {
@@ -75,9 +75,9 @@ func (d Dependency) String() string {
 	case d.Rehearsal != nil && !d.Rehearsal.hasPassed():
 		return text + "the result is not known: " + d.Rehearsal.String()
 	case len(delaying) > 0:
-		return text + "known mail is accepted, but may wait in the queue because of " + strings.Join(delaying, ", ")
+		return text + "mail to existing recipients may wait in the queue because of " + strings.Join(delaying, ", ")
 	default:
-		return text + "known mail flows"
+		return text + "mail to existing recipients is accepted"
 	}
 }
 

@@ -23,10 +23,10 @@ type Impact string
 // The impacts, from the mildest to the worst. Their values are part of the API.
 const (
 	ImpactNone        Impact = "none"
-	ImpactOutdated    Impact = "outdated"     // known mail flows, but Postfix may lack recent changes
-	ImpactNewDeferred Impact = "new_deferred" // known mail flows, and unknown recipients are deferred
+	ImpactOutdated    Impact = "outdated"     // mail to existing recipients is accepted, but Postfix may lack recent changes
+	ImpactNewDeferred Impact = "new_deferred" // mail to existing recipients is accepted, and unknown recipients are deferred
 	ImpactUnknown     Impact = "unknown"
-	ImpactDeferred    Impact = "deferred" // known mail is deferred too
+	ImpactDeferred    Impact = "deferred" // mail to existing recipients is deferred too
 	ImpactRejected    Impact = "rejected" // mail for new recipients may be rejected or bounce
 )
 
@@ -55,7 +55,7 @@ func (i Impact) Risk() string {
 	case ImpactNone:
 		return "mail is not affected on this relay"
 	case ImpactOutdated, ImpactNewDeferred:
-		return "known mail flows"
+		return "mail to existing recipients is accepted"
 	case ImpactDeferred, ImpactRejected:
 		return "mail is at risk"
 	default:
@@ -69,13 +69,13 @@ func (i Impact) Describe() string {
 	case ImpactNone:
 		return "not affected on this relay"
 	case ImpactOutdated:
-		return "known mail flows, but recent changes may be missing"
+		return "mail to existing recipients is accepted, but recent changes may be missing"
 	case ImpactNewDeferred:
-		return "known mail flows; unknown recipients are deferred"
+		return "mail to existing recipients is accepted; unknown recipients are deferred"
 	case ImpactDeferred:
 		return "mail is deferred"
 	case ImpactRejected:
-		return "known mail flows, but mail for new recipients may be rejected or bounce"
+		return "mail to existing recipients is accepted, but mail for new recipients may be rejected or bounce"
 	default:
 		return "the effect is not known"
 	}

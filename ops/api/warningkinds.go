@@ -3,8 +3,9 @@ package api
 // This file is the catalog of warnings. Each kind is a constant and a row of warningSpecs, which has its effect on mail, the advice for an
 // operator, and the console's wording. The code that finds a condition only fills in the facts of a Warning.
 //
-// For example, a Warning of the kind WarnNoLeader has the text "no leader: writes fail". By its row, "postraft status" adds that known
-// mail flows, and advises starting the other voters. The console says "Too few relays are reachable, so changes cannot be saved."
+// For example, a Warning of the kind WarnNoLeader has the text "no leader: writes fail". By its row, "postraft status" adds that mail to
+// existing recipients is accepted, and advises starting the other voters. The console says "Too few relays are reachable, so changes
+// cannot be saved."
 
 import (
 	"fmt"

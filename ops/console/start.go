@@ -93,7 +93,7 @@ func (o *overview) Impact() api.Impact {
 	return o.Relays.Impact.Worse(o.Findings.Impact())
 }
 
-// IsMailAtRisk reports whether known mail is deferred, or mail may be rejected.
+// IsMailAtRisk reports whether mail to existing recipients is deferred, or mail may be rejected.
 func (o *overview) IsMailAtRisk() bool {
 	return o.Impact() == api.ImpactDeferred || o.Impact() == api.ImpactRejected
 }

@@ -34,7 +34,7 @@ const (
 	pauseFactor = 20
 
 	// prepareTimeout limits how long the first lookups of an instance wait for its plan. They wait longer for its first one,
-	// because known mail may be deferred without it.
+	// because mail to existing recipients may be deferred without it.
 	prepareTimeout      = time.Second
 	firstPrepareTimeout = 10 * time.Second
 

@@ -159,7 +159,7 @@ func (g *Guard) tableWarnings(forecasts hostForecast, states []api.StaleTable) [
 	}}
 }
 
-// answersPostfix reports whether known mail that needs a table flows, even if the node is not ready for other readers.
+// answersPostfix reports whether mail to existing recipients that needs a table flows, even if the node is not ready for other readers.
 func (g *Guard) answersPostfix(state api.StaleTable) bool {
 	return g.Covers(state.Table) && g.config.Node.CheckServingStale(state.Table) == nil
 }

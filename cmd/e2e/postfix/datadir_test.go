@@ -11,7 +11,7 @@ import (
 )
 
 // TestAdoptRepair_MovedDataDir ensures that status notices when master.cf still names the agent's previous data directory. After the repair
-// that it advises, known mail must flow without the agent, from the standby copy in the new directory.
+// that it advises, mail to existing recipients must be accepted without the agent, from the standby copy in the new directory.
 func TestAdoptRepair_MovedDataDir(t *testing.T) {
 	testkit.Long(t)
 	t.Parallel()

@@ -49,7 +49,8 @@ func newStandbyRelay(t *testing.T, chroot string) *relay {
 	return r
 }
 
-// wantStaleMail checks that known mail is delivered, and that unknown recipients are deferred. marker identifies the message.
+// wantStaleMail checks that mail to existing recipients is delivered, and that unknown recipients are deferred. marker identifies the
+// message.
 func (r *relay) wantStaleMail(marker string) {
 	r.t.Helper()
 	if reply, err := r.Send("alias@alias.test", marker); err != nil || !strings.HasPrefix(reply, "250") {

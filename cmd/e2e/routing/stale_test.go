@@ -127,8 +127,8 @@ relay_recipient_maps = proxy:raft:recipients
 	expect(unknown, "550")
 }
 
-// TestStale_Unvalidated ensures that a new alias is deferred where smtpd(8) does not search the mailboxes, and that known mail is not,
-// even for a list with a member that no table has.
+// TestStale_Unvalidated ensures that a new alias is deferred where smtpd(8) does not search the mailboxes, and that mail to existing
+// recipients is not, even for a list with a member that no table has.
 func TestStale_Unvalidated(t *testing.T) {
 	t.Parallel()
 	l := newStaleLab(t)

@@ -35,7 +35,8 @@ func TestAdopt_OnTerminal(t *testing.T) {
 	verbose := terminal.RunOnTerminal("", "adopt", "--config-dir", site.Config(), "--verbose").Out
 	clitest.Has(t, verbose, "a per-host cache", "+++ "+site.Path("etc/master.cf"), "\n+virtual_alias_maps = proxy:raft:aliases")
 	applied := terminal.RunOnTerminal("yes", site.ApplyArgs()...).Out
-	clitest.Has(t, applied, "a lookup is put before the restrictions", "Tested: ", "known mail flows", "sample messages were accepted", "postraft status")
+	clitest.Has(t, applied, "a lookup is put before the restrictions", "Tested: ", "mail to existing recipients is accepted",
+		"sample messages were accepted", "postraft status")
 	if count := strings.Count(applied, "ignores accents"); count != 1 {
 		t.Errorf("the collation is mentioned %d times, want once", count)
 	}

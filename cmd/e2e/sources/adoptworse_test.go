@@ -20,12 +20,13 @@ import (
 )
 
 // promise matches the line in which adopt says that a site can do without its database.
-var promise = regexp.MustCompile(`(?m)^without the (mysql|pgsql|LDAP) .*, known mail flows$`)
+var promise = regexp.MustCompile(`(?m)^without the (mysql|pgsql|LDAP) .*, mail to existing recipients is accepted$`)
 
 // TestAdopt_NeverWorse migrates random sites. ADOPT_SEED chooses other ones. The invariants are:
 //
 //  1. Real SMTP sessions get the same replies and routes after the migration as before.
-//  2. If adopt has said that known mail flows without the database, it does. Otherwise such mail may be deferred, but is never rejected
+//  2. If adopt has said that mail to existing recipients is accepted without the database, it is. Otherwise such mail may be
+//     deferred, but is never rejected
 //     or sent elsewhere.
 func TestAdopt_NeverWorse(t *testing.T) {
 	testkit.Long(t)

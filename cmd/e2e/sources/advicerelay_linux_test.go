@@ -125,7 +125,7 @@ func adviseOnEditedOriginal(s *adviceSite) {
 	s.settle()
 	n.relay.Write("virtual", "info@example.com ann@far.test\nsales@example.com ann@far.test\n")
 	kit.Must(s.t, os.Chmod(n.relay.File("virtual"), 0o664)) // The agent merges no file that a group can write.
-	n.wantProblem("1 added", "known mail flows").runOn(n)
+	n.wantProblem("1 added", "mail to existing recipients is accepted").runOn(n)
 	n.Must("", "get", "virtual", "sales@example.com")
 }
 
@@ -138,7 +138,7 @@ func adviseOnUnfinishedMigration(s *adviceSite) {
 	s.start()
 	nodes[0].relay.Adopt()
 	problem := nodes[0].wantProblem("on n2, the Postfix in")
-	clitest.Has(s.t, nodes[0].awaitScreen("; known mail flows\n"), "1 problem; ")
+	clitest.Has(s.t, nodes[0].awaitScreen("; mail to existing recipients is accepted\n"), "1 problem; ")
 	problem.runOn(nodes[1])
 }
 
@@ -148,7 +148,7 @@ func adviseOnSecondInstance(s *adviceSite) {
 	second.startPostfix()
 	second.relay.MustRun("postconf", "-e", "virtual_alias_maps = texthash:"+n.relay.File("virtual"))
 	n.relay.MustRun("postconf", "-e", "alternate_config_directories = "+second.relay.Config())
-	n.wantProblem("still reads files", "known mail flows").runOn(n)
+	n.wantProblem("still reads files", "mail to existing recipients is accepted").runOn(n)
 }
 
 // adviseOnVirtual sends mail to virtual(8), which first lacks its mirror, and then may not read it.

@@ -127,7 +127,7 @@ func TestBehind_Contradicted(t *testing.T) {
 	s.relay.wantOutcome(kit.Deferred, s.known)
 	s.awaitStatusText("it does not answer, and mail is deferred")
 	output, _ := s.relay.Agent.Command("", "status", "--check")
-	if strings.Contains(output, "known mail flows") || !strings.Contains(output, "is behind its server") {
+	if strings.Contains(output, "mail to existing recipients is accepted") || !strings.Contains(output, "is behind its server") {
 		t.Errorf("the status promises too much:\n%s", output)
 	}
 

@@ -20,7 +20,7 @@ import (
 //
 //   - A relay never rejects a message that the judge accepts or defers.
 //   - A relay delivers a message only to where the judge does, or did when the database last worked.
-//   - Known mail flows while the database is stopped or locked.
+//   - Mail to existing recipients is accepted while the database is stopped or locked.
 //   - The relays recover without a repair, and never lock Postfix out of its account.
 func TestDatabase_Disruptions(t *testing.T) {
 	testkit.Long(t)
@@ -198,8 +198,8 @@ func (s *judgedSite) askJudge() map[string]kit.Fate {
 	return fates
 }
 
-// judgeRelays ends the test if a relay rejects or misroutes a message that the judge has not rejected. It returns an error if known mail
-// was deferred.
+// judgeRelays ends the test if a relay rejects or misroutes a message that the judge has not rejected. It returns an error if mail to
+// existing recipients was deferred.
 func (s *judgedSite) judgeRelays(judged map[string]kit.Fate) error {
 	s.t.Helper()
 	var deferrals []error
@@ -220,7 +220,7 @@ func (s *judgedSite) judgeRelays(judged map[string]kit.Fate) error {
 
 func (s *judgedSite) wantKnownMailToFlow(judged map[string]kit.Fate) {
 	s.t.Helper()
-	testkit.Eventually(s.t, "known mail flows", func() error { return s.judgeRelays(judged) })
+	testkit.Eventually(s.t, "mail to existing recipients is accepted", func() error { return s.judgeRelays(judged) })
 }
 
 // reloadRelays makes all Postfix instances read their files, and try the server again.

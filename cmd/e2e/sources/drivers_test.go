@@ -172,8 +172,8 @@ func testDriver(t *testing.T, server aliasServer) {
 	}
 }
 
-// TestFallback_Outage ensures on each kind of server that known mail flows from a source and a copy while the server is down, and that
-// unknown recipients are deferred until it is back.
+// TestFallback_Outage ensures on each kind of server that mail to existing recipients is accepted from a source and a copy while the server
+// is down, and that unknown recipients are deferred until it is back.
 func TestFallback_Outage(t *testing.T) {
 	testkit.Long(t)
 	t.Parallel()

@@ -80,7 +80,7 @@ func (r *mailRelay) send(to, code string) error {
 	return err
 }
 
-// wantOutage ensures that known mail is accepted, and that an unknown recipient is deferred.
+// wantOutage ensures that mail to existing recipients is accepted, and that an unknown recipient is deferred.
 func (r *mailRelay) wantOutage() {
 	r.t.Helper()
 	kit.Must(r.t, errors.Join(r.send("ann@example.com", "250"), r.send("ann+x@twin.example", "451"), r.send("ann@twin.example", "250"),
@@ -94,7 +94,7 @@ func TestFallback_Site(t *testing.T) {
 	r := startSQLRelay(t)
 	before := r.configuration()
 	out := r.Adopt("--except", "smtp_generic_maps")
-	for _, want := range []string{"without the agent, known mail flows", "excepted.cf (it has no fallback copy)"} {
+	for _, want := range []string{"without the agent, mail to existing recipients is accepted", "excepted.cf (it has no fallback copy)"} {
 		if !strings.Contains(out, want) || !strings.Contains(r.Agent.Must("", "status"), want) {
 			t.Errorf("adopt or status does not say %q:\n%s", want, out)
 		}

@@ -254,7 +254,8 @@ func TestFallback_CatalogQueries(t *testing.T) {
 	}
 }
 
-// TestFallback_WrappersOfMariaDB ensures that known mail flows with the usual wrappers, and that the server's settings are heeded.
+// TestFallback_WrappersOfMariaDB ensures that mail to existing recipients is accepted with the usual wrappers, and that the server's
+// settings are heeded.
 func TestFallback_WrappersOfMariaDB(t *testing.T) {
 	testkit.Long(t)
 	t.Parallel()

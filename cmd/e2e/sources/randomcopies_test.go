@@ -21,7 +21,7 @@ import (
 // stops the server. These are the invariants:
 //
 //   - Each answer in the outage is RETRY, or what postmap(1) got from the server after the last sync.
-//   - No key that Postfix looks up for known mail gets RETRY, unless the query hides which keys it finds.
+//   - No key that Postfix looks up for mail to existing recipients gets RETRY, unless the query hides which keys it finds.
 func TestFallback_RandomSites(t *testing.T) {
 	testkit.Long(t)
 	t.Parallel()

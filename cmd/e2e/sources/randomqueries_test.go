@@ -11,7 +11,8 @@ import (
 type randomQuery struct {
 	text string
 
-	// mayDefer says that no rows can show which keys the query finds. Its copy may then defer known mail, but must not be wrong.
+	// mayDefer says that no rows can show which keys the query finds. Its copy may then defer mail to existing recipients, but must not be
+	// wrong.
 	mayDefer bool
 }
 

@@ -278,8 +278,8 @@ func awaitNoEntry(t *testing.T, agent *kit.Agent, table, key string) {
 }
 
 // TestRollingUpgrade follows the manual from the last release to this version, with an outage of the database at each step, and then
-// returns one node. No write may be lost, and known mail must flow throughout. Without the programs of the last release, it tests a rolling
-// restart of this version.
+// returns one node. No write may be lost, and mail to existing recipients must be accepted throughout. Without the programs of the last
+// release, it tests a rolling restart of this version.
 func TestRollingUpgrade(t *testing.T) {
 	testkit.Long(t)
 	t.Parallel()

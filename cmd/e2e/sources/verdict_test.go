@@ -151,7 +151,7 @@ func TestVerdict_Cluster(t *testing.T) {
 	kit.AwaitCaughtUp(t, agents...)
 
 	agents[2].Kill()
-	wantScreen(t, agents[0], "node-down", "^1 problem.*known mail(?s:.*)quorum")
+	wantScreen(t, agents[0], "node-down", "^1 problem.*mail to existing recipients(?s:.*)quorum")
 	agents[1].Kill()
 	wantScreen(t, agents[0], "no-leader", "^1 problem(?s:.*)no leader.*n2, n3")
 }

@@ -132,7 +132,7 @@ func awaitSources(t *testing.T, agent *kit.Agent) {
 // fail and return in a random order. A plain Postfix is the judge. These are the invariants:
 //
 //   - While the database is up, a relay delivers what the judge delivers, to the same place, and rejects an unknown recipient.
-//   - While it is down or hangs, known mail flows, and an unknown recipient is deferred from the first message on.
+//   - While it is down or hangs, mail to existing recipients is accepted, and an unknown recipient is deferred from the first message on.
 func TestWelcome_Failures(t *testing.T) {
 	testkit.Long(t)
 	t.Parallel()

@@ -54,5 +54,5 @@ func describeMailAfterEdit(warning api.Warning) string {
 	if warning.Impact != api.ImpactOutdated {
 		return ""
 	}
-	return fmt.Sprintf("known mail flows, but Postfix on %s misses the changes", strings.Join(warning.Nodes, " and "))
+	return fmt.Sprintf("mail to existing recipients is accepted, but Postfix on %s misses the changes", strings.Join(warning.Nodes, " and "))
 }

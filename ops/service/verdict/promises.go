@@ -1,8 +1,8 @@
 package verdict
 
-// Most incidents end with a promise such as "known mail flows". The agent derives that from the answers that it gives to Postfix. But some
-// causes stop mail whatever those answers are. For example, a full disk usually has Postfix's queue too, and every sender then gets 452.
-// While there is such a cause, no incident may promise anything.
+// Most incidents end with a promise such as "mail to existing recipients is accepted". The agent derives that from the answers that it
+// gives to Postfix. But some causes stop mail whatever those answers are. For example, a full disk usually has Postfix's queue too, and
+// every sender then gets 452. While there is such a cause, no incident may promise anything.
 
 import (
 	"slices"

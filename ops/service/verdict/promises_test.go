@@ -24,7 +24,7 @@ func waitingTable(name string, impact api.Impact) api.Warning {
 // hasPromise reports whether an incident tells the operator that mail is safe. TestIncidents_DiskOfOtherNode shows that it can be true.
 func hasPromise(incident api.Incident) bool {
 	text := incident.Mail + incident.Impact.Risk()
-	return strings.Contains(text, "mail flows") || strings.Contains(text, "not affected")
+	return strings.Contains(text, "existing recipients is accepted") || strings.Contains(text, "not affected")
 }
 
 // TestIncidents_NoPromise takes each failure that may also affect Postfix, and adds one further warning of each kind in turn. None of the

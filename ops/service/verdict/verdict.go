@@ -131,7 +131,7 @@ func describeMail(main api.Warning, impact api.Impact) string {
 		return "Postfix reads that mirror itself, so it misses changes, and mail is deferred if the file is missing or damaged"
 	case listsFallbacksInUse(main):
 		// No sync fails, or that would be the main warning. So the server may be back.
-		return "known mail flows; unknown recipients are deferred only while the server fails"
+		return "mail to existing recipients is accepted; unknown recipients are deferred only while the server fails"
 	case main.Setting == "watch_file" && main.Impact != "":
 		return describePublishedFile(main.Impact)
 	case main.Kind == api.WarnDeferred:
@@ -139,7 +139,8 @@ func describeMail(main api.Warning, impact api.Impact) string {
 	case main.Kind == api.WarnAdoptedFile && impact == api.ImpactRejected:
 		return "on " + relays + ", changes do not take effect, and mail for new recipients is rejected or bounces"
 	case main.Kind == api.WarnAdoptedFile && impact == api.ImpactOutdated:
-		return "known mail flows, but Postfix on " + relays + " misses changes, and rejects the recipients that those add"
+		return "mail to existing recipients is accepted, but Postfix on " + relays +
+			" misses changes, and rejects the recipients that those add"
 	default:
 		return impact.Describe()
 	}
@@ -209,8 +210,8 @@ func (g *group) membershipSummary(status api.Status) string {
 	return strings.Join(texts, "; ")
 }
 
-// addObstacles corrects the incident of a database without which this relay cannot handle known mail. The agent's failure to read the
-// database does not prove that Postfix fails too.
+// addObstacles corrects the incident of a database without which this relay cannot handle mail to existing recipients. The agent's failure
+// to read the database does not prove that Postfix fails too.
 func addObstacles(incident *api.Incident, database string, dependencies []api.Dependency) {
 	var obstacles []api.Obstacle
 	for _, dependency := range dependencies {
@@ -222,7 +223,7 @@ func addObstacles(incident *api.Incident, database string, dependencies []api.De
 		return
 	}
 	obstacle := obstacles[0]
-	effect := "known mail is accepted, but may wait in the queue"
+	effect := "mail to existing recipients may wait in the queue"
 	if i := slices.IndexFunc(obstacles, func(o api.Obstacle) bool { return !o.DelaysOnly }); i >= 0 {
 		obstacle = obstacles[i]
 		effect = "mail is deferred"

@@ -72,7 +72,8 @@ func TestIncidents(t *testing.T) {
 	}
 }
 
-// TestIncidents_MailWaitsInQueue ensures that the verdict does not say that known mail flows if its delivery needs the database.
+// TestIncidents_MailWaitsInQueue ensures that the verdict does not say that mail to existing recipients is accepted if its delivery needs
+// the database.
 func TestIncidents_MailWaitsInQueue(t *testing.T) {
 	delays := api.Obstacle{Table: "mysql:/boxes.cf", DelaysOnly: true}
 	defers := api.Obstacle{Table: "mysql:/alias.cf"}

@@ -10,7 +10,7 @@
 //	copylag      notices when a copy has fallen behind its server, so that it does not answer in the next outage
 //	dbsettings   notices an edit of Postfix's SQL or LDAP file, and uses the new settings once they have passed a test
 //	dependency   says which mail needs which database
-//	rehearsal    traces sample messages with and without the server, and so tests whether known mail flows
+//	rehearsal    traces sample messages with and without the server, and so tests whether mail to existing recipients is accepted
 //
 // Package proxy forwards lookups to the stock service, lets identical ones share an answer, and turns to the copy when the server fails or
 // hangs.

@@ -73,7 +73,7 @@ func (k *Keeper) lastAnswerWithLoginOf(raftTable string) time.Time {
 }
 
 // correctSyncWarnings changes the effect on mail in the warnings about syncs that fail with Postfix's login. A failing sync normally
-// means that known mail flows, which does not hold while the copies may not answer.
+// means that mail to existing recipients is accepted, which does not hold while the copies may not answer.
 func (k *Keeper) correctSyncWarnings(warnings []api.Warning) {
 	for i, warning := range warnings {
 		if warning.Origin.Kind == api.OriginDatabase && k.isRefusalInForce(warning.Table) {

@@ -164,7 +164,7 @@ func TestRefusal_LastAttempt(t *testing.T) {
 	}
 }
 
-// TestRefusal_NoPromise ensures that the status stops saying "known mail flows" once the login is refused.
+// TestRefusal_NoPromise ensures that the status stops saying "mail to existing recipients is accepted" once the login is refused.
 func TestRefusal_NoPromise(t *testing.T) {
 	withKeeper(t, func(keeper *fallbacks.Keeper, c *cluster) {
 		impactOfFailingSync := func() api.Impact {

@@ -1,7 +1,7 @@
 package fallbacks
 
-// This file caches the stale.Targets: the addresses that Postfix looks up in the aliases on behalf of known mail, such as the members of a
-// list. A prediction of what becomes of a message during the outage of a database needs them.
+// This file caches the stale.Targets: the addresses that Postfix looks up in the aliases on behalf of mail to existing recipients, such as
+// the members of a list. A prediction of what becomes of a message during the outage of a database needs them.
 //
 // Invariant: the cached targets are returned only for the very inputs from which they were computed, so they are never outdated.
 

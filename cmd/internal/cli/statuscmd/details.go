@@ -47,7 +47,7 @@ func describeRefill(fallbacks []api.FallbackState) string {
 		return ""
 	}
 	return fmt.Sprintf("the fallback %s of %s %s being filled again, because Postfix's encoding or a column's type has changed; "+
-		"an outage would defer some known mail, so keep the server up until this ends",
+		"an outage would defer some mail to existing recipients, so keep the server up until this ends",
 		plural.Form(len(tables), "copy", "copies"), strings.Join(tables, ", "), plural.Form(len(tables), "is", "are"))
 }
 

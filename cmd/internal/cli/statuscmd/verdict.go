@@ -66,16 +66,16 @@ func (c *statusCommand) agentIncident(err error) api.Incident {
 
 // describeStandbyMail returns what happens to mail while the front end answers from a usable standby copy.
 func describeStandbyMail(outage master.Outage) (impact api.Impact, mail string) {
-	const flows = "known mail flows from the standby copy"
+	const accepted = "mail to existing recipients is accepted with the standby copy"
 	switch {
 	case outage.Behind != "":
 		return api.ImpactUnknown, outage.DescribeBehind()
 	case outage.Gaps != "":
-		return api.ImpactRejected, flows + ", but recipients that were added on other relays may be rejected, because of " + outage.Gaps
+		return api.ImpactRejected, accepted + ", but recipients that were added on other relays may be rejected, because of " + outage.Gaps
 	case outage.DefersNone:
-		return api.ImpactOutdated, flows + "; unknown recipients are treated as usual"
+		return api.ImpactOutdated, accepted + "; unknown recipients are treated as usual"
 	default:
-		return api.ImpactNewDeferred, flows + "; unknown recipients are deferred"
+		return api.ImpactNewDeferred, accepted + "; unknown recipients are deferred"
 	}
 }
 

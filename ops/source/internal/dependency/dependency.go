@@ -1,5 +1,5 @@
-// Package dependency works out whether a Postfix instance handles known mail without the quorum, without the agent, and without each of
-// its databases. One table that fails defers all mail that needs it, so the answer names every table that is in the way.
+// Package dependency works out whether a Postfix instance handles mail to existing recipients without the quorum, without the agent, and
+// without each of its databases. One table that fails defers all mail that needs it, so the answer names every table that is in the way.
 //
 // It finds the obstacles that the configuration shows. Package rehearsal finds the others, by a test.
 package dependency
@@ -238,8 +238,8 @@ func (i Instance) checkDatabase(service *conf.Service, use catalog.Use, obstacle
 	}
 }
 
-// whyFails returns why a daemon's lookups in a table on a server can fail for known mail, and what to do about it. The reason is ""
-// if the fallback copy prevents a failure.
+// whyFails returns why a daemon's lookups in a table on a server can fail for mail to existing recipients, and what to do about it. The
+// reason is "" if the fallback copy prevents a failure.
 func (i Instance) whyFails(service *conf.Service, use catalog.Use) (reason, remedy string) {
 	name := dict.TrimProxy(use.Table)
 	index := slices.IndexFunc(i.Fallbacks, func(state api.FallbackState) bool { return state.Table == name })

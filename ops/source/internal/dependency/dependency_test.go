@@ -23,10 +23,11 @@ virtual unix - n n - - virtual
 smtp unix - - n - - smtp
 `
 
-// TestOf ensures that known mail is said to flow only if no table is in the way, and that each obstacle has its reason.
+// TestOf ensures that mail to existing recipients is said to be accepted only if no table is in the way, and that each obstacle has its
+// reason.
 func TestOf(t *testing.T) {
 	const (
-		flows     = "known mail flows"
+		flows     = "mail to existing recipients is accepted"
 		aliases   = "virtual_alias_maps = proxy:mysql:/t.cf"
 		mailboxes = "virtual_mailbox_maps = proxy:mysql:/t.cf"
 		toStore   = mailboxes + "\nvirtual_transport = smtp:store\n"
@@ -122,7 +123,7 @@ func TestOf_UnknownServer(t *testing.T) {
 	}
 	for unreadable, want := range map[string]string{
 		"mysql:/t.cf": "mail is deferred because of mysql:/t.cf (it has no fallback copy, and it may be on this server)",
-		"pgsql:/t.cf": "known mail flows",
+		"pgsql:/t.cf": "mail to existing recipients is accepted",
 	} {
 		mainCF := "virtual_alias_maps = proxy:mysql:" + file + " proxy:" + unreadable + "\n"
 		loaded, err := mta.LoadOffline(t.Context(), opstest.PostfixConfig(t, mainCF, masterCF))

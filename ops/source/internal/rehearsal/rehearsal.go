@@ -1,10 +1,11 @@
-// Package rehearsal tests whether known mail flows while an SQL or LDAP server is down, without stopping that server.
+// Package rehearsal tests whether mail to existing recipients is accepted while an SQL or LDAP server is down, without stopping that
+// server.
 //
 // In such an outage, Postfix gets its answers from fallback copies, which are raft tables that describe the server's tables. A copy can be
 // filled and still lack the answers that mail needs, for example because its query chooses at random. So a rehearsal takes three steps:
 //
 //  1. It chooses sample messages for addresses that the tables have (sample.go).
-//  2. It traces each with the server's answers. The messages that Postfix accepts are the known mail.
+//  2. It traces each with the server's answers. The messages that Postfix accepts are the mail to existing recipients.
 //  3. It traces them again with the answers of the copies. A copy that stops a known message is an obstacle.
 //
 // If an answer of a copy differs from the server's, its reader is told. That ends the copy's inference on all nodes, unless it merely lags.
@@ -213,7 +214,7 @@ func (o *outage) trace(message route.Mail) (traced route.Result, fault *api.Obst
 }
 
 // isUnvalidated reports whether the last trace was deferred because no table has its recipient. Postfix accepts any recipient from
-// sendmail(1), and with smtpd_reject_unlisted_recipient = no also from SMTP clients. That does not make it known mail.
+// sendmail(1), and with smtpd_reject_unlisted_recipient = no also from SMTP clients. That does not make the recipient exist.
 func (o *outage) isUnvalidated(message route.Mail, before route.Result) bool {
 	// In a virtual alias domain, the deferred lookup is that of the catch-all. The recipient is unknown if its mail bounces today.
 	if _, domain := mailaddr.Split(message.To); strings.EqualFold(o.deferredMiss, "@"+domain) {
@@ -223,7 +224,7 @@ func (o *outage) isUnvalidated(message route.Mail, before route.Result) bool {
 }
 
 // isUnknownInAliasDomain reports whether the last trace was deferred only for a user who does not exist. With the entry
-// "@old.example @example.com", Postfix accepts nobody@old.example, although no table has nobody@example.com. That is no known mail.
+// "@old.example @example.com", Postfix accepts nobody@old.example, although no table has nobody@example.com. That is no existing recipient.
 func (o *outage) isUnknownInAliasDomain(message route.Mail, before route.Result) bool {
 	if o.deferredMiss == "" || len(before.Destinations) != 1 {
 		return false
@@ -265,7 +266,8 @@ func (o *outage) lookup(query route.Query) (route.Answer, error) {
 	case prediction.Deferral == nil:
 		return answer, nil
 	case prediction.IsDueToChange:
-		// For example, other tables may still have addresses in a deleted domain. Deferring those is no obstacle to known mail.
+		// For example, other tables may still have addresses in a deleted domain. Deferring those is no obstacle to mail to existing
+		// recipients.
 		return answer, nil
 	case errors.Is(prediction.Deferral, stale.ErrUnknownRecipient):
 		if o.fault == nil {
@@ -284,7 +286,7 @@ func (o *outage) lookupInCopy(table string, query route.Query, ofServer route.An
 	copied, err := o.copies.Lookup(table, dict.Fold([]byte(query.Key)))
 	o.hasAnswered[table] = o.hasAnswered[table] || err == nil
 	if err != nil {
-		o.blame(table, "its fallback copy has no answer for some known mail")
+		o.blame(table, "its fallback copy has no answer for some mail to existing recipients")
 		return route.Answer{}, errors.Join(err, dict.ErrRetry)
 	}
 	// The agent withholds an answer once the server has contradicted it.

@@ -53,7 +53,7 @@ func likeServer(key string) (fallback.Answer, error) {
 	return fallback.Answer{Found: key == "postmaster@example.com", Value: "OK"}, nil
 }
 
-// TestSite_Rehearse ensures that known mail is said to flow only if the copy answers it as the server does.
+// TestSite_Rehearse ensures that mail to existing recipients is said to be accepted only if the copy answers it as the server does.
 func TestSite_Rehearse(t *testing.T) {
 	loaded, err := mta.LoadOffline(t.Context(), opstest.PostfixConfig(t, mainCF, masterCF))
 	if err != nil {
@@ -65,9 +65,9 @@ func TestSite_Rehearse(t *testing.T) {
 		return route.Answer{Found: answer.Found, Value: answer.Value}, err
 	}
 	for want, answer := range map[string]func(string) (fallback.Answer, error){
-		"known mail flows":        likeServer,
-		"differs from the server": func(string) (fallback.Answer, error) { return fallback.Answer{}, nil },
-		"has answered no lookup":  func(string) (fallback.Answer, error) { return fallback.Answer{}, dict.ErrRetry },
+		"mail to existing recipients is accepted": likeServer,
+		"differs from the server":                 func(string) (fallback.Answer, error) { return fallback.Answer{}, nil },
+		"has answered no lookup":                  func(string) (fallback.Answer, error) { return fallback.Answer{}, dict.ErrRetry },
 	} {
 		s := site{
 			Setup:         mta.Setup{Config: loaded.Config},
@@ -107,7 +107,8 @@ func (deferringCopy) Predict(lookup proxy.SimulatedLookup) proxy.Prediction {
 	return proxy.Prediction{}
 }
 
-// TestSite_AliasDomain ensures that an invented user in an alias domain is no known mail, whereas an alias to an unlisted address is.
+// TestSite_AliasDomain ensures that an invented user in an alias domain is no existing recipient, whereas an alias to an unlisted address
+// is.
 func TestSite_AliasDomain(t *testing.T) {
 	const aliasesOnServer = "compatibility_level = 3.6\nmyhostname = mx.test\nmydestination =\nalias_maps =\nvirtual_alias_domains =\n" +
 		"relay_domains = example.com, old.example\nvirtual_alias_maps = proxy:" + boxes + "\n"
@@ -138,7 +139,8 @@ func TestSite_AliasDomain(t *testing.T) {
 	}
 }
 
-// TestSite_UnvalidatedRecipient ensures that mail for an unknown recipient is no known mail, although sendmail(1) or smtpd(8) accepts it.
+// TestSite_UnvalidatedRecipient ensures that mail for an unknown recipient is no existing recipient, although sendmail(1) or smtpd(8)
+// accepts it.
 func TestSite_UnvalidatedRecipient(t *testing.T) {
 	withAliases := mainCF + "smtpd_reject_unlisted_recipient = no\nvirtual_alias_domains = alias.example\n" +
 		"virtual_alias_maps = proxy:" + boxes + "\n"

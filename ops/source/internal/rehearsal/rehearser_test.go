@@ -58,7 +58,7 @@ func TestRehearser(t *testing.T) {
 		t.Errorf("before the first rehearsal: %v", err)
 	}
 	opstest.RunJobs(t, rehearser.Run)
-	testkit.Eventually(t, "the promise", func() error { return says("known mail flows") })
+	testkit.Eventually(t, "the promise", func() error { return says("mail to existing recipients is accepted") })
 
 	hasLostAnswers.Store(true)
 	opstest.Import(t, node, "copy", opstest.Pairs("key", "value"))
