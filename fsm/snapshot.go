@@ -91,7 +91,8 @@ type SiteFacts struct {
 	// Sources names the source of each table that had one, such as "mysql:/etc/postraft/virtual.cf".
 	Sources map[string]string
 
-	// UsedBy has the Postfix parameters and restrictions that were known to use each table, such as smtp_sasl_password_maps.
+	// UsedBy has the Postfix parameters and restrictions that were known to use each table, such as smtp_sasl_password_maps. A
+	// table of passwords also has those that no longer use it.
 	UsedBy map[string][]string `json:",omitempty"`
 }
 

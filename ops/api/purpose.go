@@ -21,6 +21,9 @@ type TablePurpose struct {
 	// IsList is true if the table only lists recipients or domains, so that Postfix ignores its values.
 	IsList bool `json:"list,omitzero"`
 
+	// HoldsPasswords is true if a relay looks up passwords or private keys in the table, or has done so.
+	HoldsPasswords bool `json:"passwords,omitzero"`
+
 	// These are set only for a table that does not exist: its new name, and the version in the history that would bring it back.
 	RenamedTo        string `json:"renamed_to,omitempty"`
 	VersionToRestore uint64 `json:"version_to_restore,omitzero"`

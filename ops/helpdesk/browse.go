@@ -36,7 +36,7 @@ func (d *Desk) ItemsAt(name string, index uint64) (lookUp func(key []byte) dict.
 		return nil, false
 	}
 	return func(key []byte) dict.Item {
-		if !d.rights.CanSeeKey(name, key) {
+		if !d.rights.CanSeeKey(name, key) || d.node.HidesPast(name, index) {
 			return dict.Item{}
 		}
 		return table.Item(key)

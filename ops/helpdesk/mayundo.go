@@ -66,7 +66,7 @@ func (d *Desk) mayRevert(ctx context.Context, table string, changes iter.Seq[fsm
 	if !exists {
 		return false
 	}
-	rules := d.TenantRules(d.relays.View(ctx), table, current)
+	rules := d.TenantRules(d.relays.Usage(ctx), table, current)
 	for change := range fsm.ByLayer(changes) {
 		if !d.rights.CanSeeKey(table, change.Key) || rules.Check(change.Key, change.New, change.Old) != nil {
 			return false

@@ -24,7 +24,7 @@ func (d *Desk) RecordsAt(index uint64) ([]fsm.TableRecord, error) {
 	history := d.node.FSM().History()
 	var visible []fsm.TableRecord
 	for _, table := range history.Names() {
-		if !d.rights.CanSeeTable(table) {
+		if !d.rights.CanSeeTable(table) || d.node.HidesPast(table, index) {
 			continue
 		}
 		records, _ := history.Records(state, table)

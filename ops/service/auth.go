@@ -19,12 +19,16 @@ func (s *Service) isStale() bool {
 	return isStale
 }
 
-// rightsOf returns the rights of a caller. They read the configurations of Postfix at most once, and only if a decision needs them.
-func (s *Service) rightsOf(caller auth.Caller) auth.Rights {
-	usage := sync.OnceValue(func() catalog.Usage {
+// lazyUsage returns a function that reads the configurations of Postfix at its first call. Most decisions do not need them.
+func (s *Service) lazyUsage() func() catalog.Usage {
+	return sync.OnceValue(func() catalog.Usage {
 		return s.config.Relays.Usage(context.Background()) // Usage has a time limit of its own.
 	})
-	return auth.RightsOf(caller, s.node, func(table string) []catalog.Use { return usage().Uses(table) })
+}
+
+// rightsOf returns the rights of a caller.
+func (s *Service) rightsOf(caller auth.Caller, usage func() catalog.Usage) auth.Rights {
+	return auth.RightsOf(caller, s.node, func(table string) []catalog.Use { return catalog.WithPastPasswordUses(usage(), table) })
 }
 
 // Authenticate returns the caller that holds a token; see auth.Verifier.
@@ -61,7 +65,7 @@ func (s *Session) reauthorizeRead(table string) error {
 	if err := s.reauthenticate(); err != nil {
 		return err
 	}
-	return s.service.rightsOf(s.rights.Caller).Require(auth.ReadTable, table)
+	return s.service.rightsOf(s.rights.Caller, s.service.lazyUsage()).Require(auth.ReadTable, table)
 }
 
 // Require returns an error unless the caller has a right; see auth.Rights.

@@ -41,6 +41,7 @@ func (s *Session) purposeOf(table string, usage catalog.Usage) api.TablePurpose 
 		Source:              s.service.sourceType(table),
 		ValidatesRecipients: len(uses) > 0 && catalog.ValidatesRecipients(uses...),
 		IsList:              isList(uses),
+		HoldsPasswords:      usage.PasswordMark(table).IsInForce(),
 	}
 
 	machine := s.node.FSM()

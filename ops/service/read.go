@@ -115,7 +115,7 @@ func (s *Session) Table(name string) (TableView, error) {
 // DigestAt returns the digest that a table had at a raft index. ok is false if the caller may not read
 // the table, or if that version is unknown.
 func (s *Session) DigestAt(table string, index uint64) (digest string, ok bool) {
-	if !s.rights.CanSeeTable(table) {
+	if !s.rights.CanSeeTable(table) || s.node.HidesPast(table, index) {
 		return "", false
 	}
 	version, _ := s.node.FSM().History().At(s.node.FSM().State(), table, index)

@@ -16,6 +16,9 @@ type Relays interface {
 	// Usage returns what all relays do with the tables. It may wait briefly after a start, and is incomplete if ctx ends first.
 	Usage(ctx context.Context) catalog.Usage
 
+	// MarkPasswords records on all nodes that a table has received passwords from a backup, for the parameters that had used them.
+	MarkPasswords(ctx context.Context, table string, parameters []string)
+
 	// OtherUsersOf returns the sorted names of the other nodes whose Postfix uses a table.
 	OtherUsersOf(table string) []string
 
@@ -36,12 +39,14 @@ type Relays interface {
 type noRelays struct{}
 
 func (n noRelays) Usage(context.Context) catalog.Usage                    { return n }
+func (noRelays) MarkPasswords(context.Context, string, []string)          {}
 func (noRelays) OtherUsersOf(string) []string                             { return nil }
 func (noRelays) UsesOfFile(string, string) []catalog.Use                  { return nil }
 func (noRelays) Dependents(context.Context) ([]string, bool, error)       { return nil, false, nil }
 func (noRelays) LocalUses(context.Context, string) ([]catalog.Use, error) { return nil, nil }
 func (noRelays) AllFoldUTF8(context.Context) bool                         { return false }
 func (noRelays) Uses(string) []catalog.Use                                { return nil }
+func (noRelays) PasswordMark(string) catalog.PasswordMark                 { return catalog.PasswordMark{} }
 func (noRelays) HasLocalAliasesIn(string) bool                            { return false }
 func (noRelays) LacksPostfix() bool                                       { return true }
 

@@ -160,15 +160,22 @@ type Session struct {
 
 // Session returns a session for a caller.
 func (s *Service) Session(caller auth.Caller) *Session {
+	usage := s.lazyUsage()
+	rights := s.rightsOf(caller, usage)
+	node := tables.Node{
+		Node:    s.node.Node,
+		Token:   caller.Name(),
+		User:    caller.User(),
+		Domains: caller.Domains(),
+	}
+	if rights.HasTokenForAllTables() {
+		// The history of a name keeps the passwords of a dropped table, even when an ordinary table has taken that name.
+		node.HiddenUntil = func(table string) uint64 { return usage().PasswordMark(table).DroppedAt }
+	}
 	return &Session{
-		service: s,
-		rights:  s.rightsOf(caller),
-		node: tables.Node{
-			Node:    s.node.Node,
-			Token:   caller.Name(),
-			User:    caller.User(),
-			Domains: caller.Domains(),
-		},
+		service:    s,
+		rights:     rights,
+		node:       node,
 		replyIndex: new(atomic.Uint64),
 	}
 }

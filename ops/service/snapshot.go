@@ -35,6 +35,9 @@ func (s *Session) RestoreSnapshot(ctx context.Context, snapshot io.Reader, names
 		return Result{}, err
 	}
 
+	if !opts.DryRun {
+		s.service.markRestoredPasswords(ctx, op)
+	}
 	result.Tables = op.Restored()
 	s.service.markSynchronized(result.Restored)
 	// The usual warnings speak of the next sync or the next change of the file, but these do not wait after a restore.
@@ -125,7 +128,7 @@ func countTables(names []string) string {
 }
 
 // SaveSnapshot writes a snapshot of all tables to w, with the names of their sources and of the parameters that use them. An export
-// of the file needs those parameters to recognize a table of passwords.
+// or a restore of the file needs those parameters to recognize a table of passwords, so they include the ones whose use has ended.
 func (s *Service) SaveSnapshot(ctx context.Context, w io.Writer) error {
 	state, err := s.node.State()
 	if err != nil {
@@ -134,7 +137,7 @@ func (s *Service) SaveSnapshot(ctx context.Context, w io.Writer) error {
 	facts := fsm.SiteFacts{Sources: s.config.Sources.Registered(), UsedBy: map[string][]string{}}
 	usage := s.config.Relays.Usage(ctx)
 	for table := range state.Each() {
-		if users := catalog.Users(usage.Uses(table)); len(users) > 0 {
+		if users := catalog.Users(catalog.WithPastPasswordUses(usage, table)); len(users) > 0 {
 			facts.UsedBy[table] = users
 		}
 	}

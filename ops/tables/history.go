@@ -34,6 +34,24 @@ type Version struct {
 	User  string `json:"user,omitempty"`
 }
 
+// HidesPast reports whether the caller may not see the change of a table at a raft index, nor the version that this change has left.
+func (n Node) HidesPast(table string, index uint64) bool {
+	if n.HiddenUntil == nil {
+		return false
+	}
+	until := n.HiddenUntil(table)
+	return until > 0 && index <= until
+}
+
+// hiddenPastError returns the error for a request that needs a part of the history which is hidden from the caller.
+func hiddenPastError(index uint64) error {
+	return summarizedError{
+		error: fmt.Errorf("%w: a table that held passwords at index %d is hidden from this token", ErrForgotten, index),
+		cause: fmt.Sprintf("a table that held passwords at change %d is hidden from this token", index),
+		hint:  "use a token whose --table names it, or run the command on a relay without a token",
+	}
+}
+
 // History returns the history of a table and of one key. Without a key, it also lists the
 // versions before imports that changed only some entries.
 func (n Node) History(table string, key []byte) (History, error) {
@@ -54,6 +72,7 @@ func (n Node) History(table string, key []byte) (History, error) {
 		}
 		slices.SortFunc(versions, func(a, b Version) int { return cmp.Compare(a.Version, b.Version) })
 	}
+	versions = slices.DeleteFunc(versions, func(version Version) bool { return n.HidesPast(table, version.Version) })
 
 	keyHistory := n.keyHistory(state, table, key)
 	for _, event := range keyHistory.Events {
@@ -92,6 +111,9 @@ func (n Node) keyHistory(state *fsm.State, table string, key []byte) fsm.KeyHist
 	}
 	if current != nil && current.Type == dict.TypeCIDR {
 		n.addTextEvents(&history, state, table, key)
+	}
+	for len(history.Events) > 0 && n.HidesPast(table, history.Events[0].Index) {
+		history.Events = history.Events[1:]
 	}
 	return history
 }
@@ -181,6 +203,9 @@ func (n Node) tableChanges(state *fsm.State, table string, filter Filter) []fsm.
 	owns := n.Owner(table)
 	for i := range slices.Backward(records) {
 		record := &records[i]
+		if n.HidesPast(table, record.Index) {
+			break
+		}
 		isOwn := record.Whole || owns(record.Key)
 		if !isOwn || !filter.matches(record, now) {
 			continue

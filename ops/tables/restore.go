@@ -94,6 +94,9 @@ func (op *RestoreTable) findVersion(p *Plan) (*fsm.Table, error) {
 			hint:  "see: postraft history " + op.Table,
 		}
 	}
+	if p.node.HidesPast(op.Table, op.Index) {
+		return nil, hiddenPastError(op.Index)
+	}
 	previous, known := p.node.FSM().History().At(p.state, op.Table, op.Index)
 	if !known {
 		return nil, p.node.forgotten(op.Table)

@@ -55,6 +55,7 @@ type LoadSnapshot struct {
 
 	restored    []string
 	sources     map[string]string     // of the restored tables that had one
+	usedBy      map[string][]string   // see fsm.SiteFacts
 	content     map[string]*fsm.Table // verified, by table name
 	writeOrders map[string][][]byte   // keys of each cache, least recently written first
 }
@@ -74,6 +75,11 @@ func (op *LoadSnapshot) Sources() map[string]string {
 	return op.sources
 }
 
+// UsersOf returns a new slice of the Postfix parameters and restrictions that the snapshot has recorded for a table.
+func (op *LoadSnapshot) UsersOf(table string) []string {
+	return slices.Clone(op.usedBy[table])
+}
+
 func (op *LoadSnapshot) request() Request {
 	return Request{Privilege: OperatesCluster}
 }
@@ -91,6 +97,7 @@ func (op *LoadSnapshot) validate() error {
 	}
 	slices.Sort(names)
 
+	op.usedBy = snapshot.UsedBy
 	op.sources = map[string]string{}
 	op.content = map[string]*fsm.Table{}
 	op.writeOrders = map[string][][]byte{}

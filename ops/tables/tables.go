@@ -69,6 +69,9 @@ type Node struct {
 	// methods of a Table.
 	Domains []string
 
+	// HiddenUntil returns the raft index up to which the caller may not see the history of a table, or 0. If it is nil, the caller sees all.
+	HiddenUntil func(table string) uint64
+
 	// Memory limits what imports, diffs, pages, searches and replacements may take. Nil means no limit.
 	Memory *budget.Reservation
 }

@@ -167,9 +167,14 @@ func (op *UndoChange) findParts(n Node, state *fsm.State) ([]tablePart, error) {
 	history := n.FSM().History()
 	var parts []tablePart
 	for _, name := range history.Names() {
-		if part, ok := findPart(history, state, name, op.Index); ok {
-			parts = append(parts, part)
+		part, isChanged := findPart(history, state, name, op.Index)
+		if !isChanged {
+			continue
 		}
+		if n.HidesPast(name, op.Index) {
+			return nil, hiddenPastError(op.Index)
+		}
+		parts = append(parts, part)
 	}
 	if len(parts) > 0 {
 		return parts, nil

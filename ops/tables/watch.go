@@ -70,6 +70,9 @@ func (n Node) newWatcher(name string, from *uint64, yield func(Event) error) (*w
 	index := state.Index
 	if from != nil && *from < index {
 		index = *from
+		if n.HidesPast(name, index+1) { // That is the first change that the watcher would yield.
+			return nil, hiddenPastError(index)
+		}
 		previous, known := n.FSM().History().At(state, name, index)
 		// A version can be known although some of the later changes have been evicted.
 		_, completeAfter := n.FSM().History().Records(state, name)

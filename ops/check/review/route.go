@@ -239,7 +239,7 @@ func (v Viewer) onlyRecipientError() error {
 	table, parameters := v.MixedPasswordTable()
 	return auth.Denied("the token %s can give only the recipient, because table %s holds passwords and is also used by %s",
 		v.Name(), table, strings.Join(parameters, ", ")).
-		Advise("move the passwords into a table of their own, or run the command on a relay without a token")
+		Advise("move the other entries into a table of their own, or run the command on a relay without a token")
 }
 
 // lookupForRoute answers a query of a trace from a raft table. It ignores the caller's rights, because the

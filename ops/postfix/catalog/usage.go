@@ -10,6 +10,9 @@ type Usage interface {
 	// Uses returns the uses of a table on all relays.
 	Uses(table string) []Use
 
+	// PasswordMark says whether a table with this name holds passwords or has held them, even if no relay uses it any more.
+	PasswordMark(table string) PasswordMark
+
 	// HasLocalAliasesIn reports whether local(8) on some relay reads the mirror of a table.
 	HasLocalAliasesIn(table string) bool
 

@@ -96,3 +96,14 @@ func (p *hostProfile) passwordUsesOf(raftTable string) []catalog.Use {
 	}
 	return uses
 }
+
+// passwordUses returns those of all hosts.
+func (v *View) passwordUses() []passwordUse {
+	var uses []passwordUse
+	for _, host := range v.hosts {
+		if host.profile != nil {
+			uses = append(uses, host.profile.PasswordUses...)
+		}
+	}
+	return uses
+}

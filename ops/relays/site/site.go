@@ -4,6 +4,9 @@
 // usually has two or three. What a profile lacks, such as the entries of a table outside postraft, is asked of the first relay of the
 // group that answers (reader.go, relay.go). Every node asks the same one, so differences between their files cannot make the verdicts
 // differ.
+//
+// The package also remembers which tables hold passwords, because they stay secret when no configuration says so any more
+// (passwordmarks.go).
 package site
 
 import (
@@ -48,6 +51,8 @@ type Site struct {
 	isPosted bool                   // the board has the profile of posted, without a failure
 	decoded  map[string]decodedHost // by server id
 	view     cachedView
+
+	ownPasswordUses []passwordUse // those of posted
 }
 
 // New returns a Site. Other nodes learn this one's profile when Run is called.
@@ -64,9 +69,12 @@ func New(config Config) *Site {
 	return &Site{config: config, decoded: map[string]decodedHost{}}
 }
 
-// Run keeps this node's profile up to date until ctx ends.
+// Run keeps this node's profile and its marks of the tables of passwords up to date, until ctx ends.
 func (s *Site) Run(ctx context.Context) {
+	var marking sync.WaitGroup
+	marking.Go(func() { s.keepMarks(ctx) })
 	s.config.Postfix.Watch(ctx, func() { s.publish(ctx) })
+	marking.Wait()
 }
 
 // publish posts the profile of this host if anything has changed that it is built from. Building it takes milliseconds.
@@ -84,11 +92,13 @@ func (s *Site) publish(ctx context.Context) {
 	if err == nil && s.isPosted && state.equal(s.posted) {
 		return
 	}
+	s.updateMarksLocked() // The previous profile may be the only one that shows a table to hold passwords.
 	s.posted = state
 	s.isPosted = err == nil
+	s.ownPasswordUses = findPasswordUses(state.readers, state.imported)
 
 	profile := describeHost(state.inUse, state.hasMore, err)
-	profile.PasswordUses = findPasswordUses(state.readers, state.imported)
+	profile.PasswordUses = s.ownPasswordUses
 	board.Post(s.config.Board, subject, profile) // These types always encode.
 }
 
@@ -132,9 +142,13 @@ func (s *Site) View(ctx context.Context) *View {
 
 // postedView returns the relays as the board has them now. It reads no file, and does not wait.
 func (s *Site) postedView() *View {
-	entries := s.config.Board.Read(subject)
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	return s.postedViewLocked()
+}
+
+func (s *Site) postedViewLocked() *View {
+	entries := s.config.Board.Read(subject)
 	isSame := func(a, b board.Entry) bool { return a.ID == b.ID && a.Serial == b.Serial && a.IsAlive == b.IsAlive }
 	if s.view.View == nil || !slices.EqualFunc(entries, s.view.entries, isSame) {
 		s.view = cachedView{View: s.newView(s.decodeLocked(entries)), entries: entries}

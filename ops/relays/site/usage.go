@@ -48,7 +48,18 @@ func (s *Site) LocalUses(ctx context.Context, table string) ([]catalog.Use, erro
 
 // Usage returns what all relays do with the tables. It may wait briefly after a start, and is incomplete if ctx ends first.
 func (s *Site) Usage(ctx context.Context) catalog.Usage {
-	return s.View(ctx)
+	view := s.View(ctx)
+	return usage{View: view, marks: s.updateMarks()}
+}
+
+// usage implements catalog.Usage.
+type usage struct {
+	*View
+	marks passwordMarks
+}
+
+func (u usage) PasswordMark(table string) catalog.PasswordMark {
+	return u.marks[table]
 }
 
 // AllFoldUTF8 reports whether all services of all relays are known to have smtputf8_enable = yes, and so fold the letters outside ASCII

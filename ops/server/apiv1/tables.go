@@ -250,7 +250,7 @@ func restoreTable(r *gate.Request) (RestoreReply, error) {
 	if err != nil {
 		return RestoreReply{}, err
 	}
-	result, err := r.Session.Submit(r.Context(), &tables.RestoreTable{Table: r.Table, Index: index}, writeOptions(r))
+	result, err := r.Session.RestoreTable(r.Context(), r.Table, index, writeOptions(r))
 	if err != nil {
 		return RestoreReply{}, err
 	}

@@ -16,13 +16,13 @@ import (
 	"postraft/ops/route/conf"
 )
 
-// A UsesFunc returns where the Postfix configurations of the relays use a table. It is called for each key that a search finds, so it
-// must be cheap after its first call.
+// A UsesFunc returns where the Postfix configurations of the relays use a table, or have used it for passwords. It is called for each
+// key that a search finds, so it must be cheap after its first call.
 type UsesFunc func(table string) []catalog.Use
 
 // HidesPasswordsOf reports whether a table holds passwords, and is hidden from the caller because its token names no tables.
 func (r Rights) HidesPasswordsOf(table string) bool {
-	if !r.hasTokenForAllTables() {
+	if !r.HasTokenForAllTables() {
 		return false
 	}
 	if r.holdsPasswords(table) {
@@ -36,7 +36,7 @@ func (r Rights) HidesPasswordsOf(table string) bool {
 
 // IsRestricted reports whether the caller may see only some of the entries that a trace or a check looks up.
 func (r Rights) IsRestricted() bool {
-	if !r.hasTokenForAllTables() {
+	if !r.HasTokenForAllTables() {
 		return r.Caller.IsRestricted()
 	}
 	mixedTable, _ := r.MixedPasswordTable()
@@ -73,7 +73,8 @@ func (r Rights) requireVisiblePasswordTables(other api.Token) error {
 	return nil
 }
 
-func (r Rights) hasTokenForAllTables() bool {
+// HasTokenForAllTables reports whether the caller has a token that names no tables. Passwords are hidden from such a caller.
+func (r Rights) HasTokenForAllTables() bool {
 	token, hasToken := r.Token()
 	return hasToken && len(token.Tables) == 0
 }

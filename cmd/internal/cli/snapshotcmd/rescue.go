@@ -18,6 +18,7 @@ import (
 	"postraft/fsm"
 	"postraft/ops/agent/datadir"
 	"postraft/ops/api"
+	"postraft/ops/relays/site"
 	"postraft/ops/source/sourcesync"
 )
 
@@ -26,6 +27,8 @@ type rescuedDir struct {
 	*rescue.Result
 	sources    map[string]string // by table
 	sourcesErr error             // why the sources are unknown
+
+	passwordUsers map[string][]string // the Postfix parameters of each table of passwords
 }
 
 // readDataDir returns the newest state of a stopped agent.
@@ -40,7 +43,13 @@ func readDataDir(dir string) (*rescuedDir, error) {
 	switch {
 	case err == nil:
 		sources, sourcesErr := sourcesync.StoredSources(dir)
-		return &rescuedDir{Result: stored, sources: sources, sourcesErr: sourcesErr}, nil
+		passwordUsers, _ := site.StoredPasswordUsers(dir) // They are in the same file as the sources, so sourcesErr reports its loss.
+		return &rescuedDir{
+			Result:        stored,
+			sources:       sources,
+			sourcesErr:    sourcesErr,
+			passwordUsers: passwordUsers,
+		}, nil
 	case errors.Is(err, cluster.ErrInUse):
 		return nil, api.Errorf(api.BadData, "an agent is running with the data directory %s", dir).
 			Advise("stop the agent first, or leave out --data-dir to get the snapshot from it")
@@ -91,5 +100,5 @@ func (c *saveCommand) writeRescue(out io.Writer, rescued *rescuedDir) error {
 		Node:    cmp.Or(rescued.Node, "unknown"),
 		Program: c.Config.Version,
 	}
-	return fsm.WriteSnapshotFile(out, rescued.State, header, fsm.SiteFacts{Sources: rescued.sources})
+	return fsm.WriteSnapshotFile(out, rescued.State, header, fsm.SiteFacts{Sources: rescued.sources, UsedBy: rescued.passwordUsers})
 }

@@ -93,7 +93,7 @@ func (c *exportCommand) exportAll(ctx context.Context, dir string, write tableex
 func passwordTables(purposes []api.TablePurpose) []string {
 	var names []string
 	for _, purpose := range purposes {
-		if conf.HoldsPasswords(purpose.Table, purpose.UsedBy) {
+		if purpose.HoldsPasswords || conf.HoldsPasswords(purpose.Table, purpose.UsedBy) {
 			names = append(names, purpose.Table)
 		}
 	}
