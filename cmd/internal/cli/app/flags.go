@@ -29,7 +29,8 @@ func (a *App) AddLocalFlag(cmd *cobra.Command) {
 // AddWaitAllFlag adds --wait-all to a command that changes tables. The command must call WaitAllIfRequested.
 func (a *App) AddWaitAllFlag(cmd *cobra.Command) {
 	cmd.Flags().BoolVar(&a.waitAll, "wait-all", false,
-		"wait until every live member has applied the change and written its mirrors; after --timeout, list the others and exit 75")
+		"wait until every live member has applied the change and written its mirrors, and name those that are down; "+
+			"exit 75 after --timeout")
 }
 
 // DigestsHelp is what --verbose adds to a list of tables.

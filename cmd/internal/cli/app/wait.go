@@ -62,6 +62,17 @@ func (p ApplyProgress) Describe(member MemberProgress) string {
 	}
 }
 
+// notWaitedFor returns the names of the members that are down or unreachable, and are not known to have applied the index.
+func (p ApplyProgress) notWaitedFor() []string {
+	var names []string
+	for _, member := range p.Members {
+		if !member.Reached && member.Alive != cluster.Alive {
+			names = append(names, member.Name)
+		}
+	}
+	return names
+}
+
 // LagError names the live members that have not applied the index within the timeout.
 func (p ApplyProgress) LagError(timeout time.Duration) *api.Error {
 	var lagging []string
@@ -122,7 +133,16 @@ func (a *App) WaitAllIfRequested(ctx context.Context, index uint64) error {
 	if !a.waitAll || index == 0 {
 		return nil
 	}
-	progress, err := a.WaitApplied(ctx, index, AllMembers)
+	return a.waitForAll(ctx, index, AllMembers)
+}
+
+// waitForAll waits until the live members have applied a change, and warns of each other member.
+func (a *App) waitForAll(ctx context.Context, index uint64, listMembers MemberSource) error {
+	progress, err := a.WaitApplied(ctx, index, listMembers)
+	for _, name := range progress.notWaitedFor() {
+		a.Warnf("--wait-all has not waited for %s, which is down or unreachable; it gets the change when it returns", name)
+	}
+
 	var problem string
 	switch {
 	case err != nil:

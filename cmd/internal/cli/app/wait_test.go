@@ -3,6 +3,7 @@ package app
 import (
 	"context"
 	"io"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -45,6 +46,26 @@ func TestWaitApplied_FailedMember(t *testing.T) {
 		members := slices.Insert(currentMembers(), position, cluster.Member{Name: "down", Alive: cluster.Failed})
 		if progress, waited := waitForMembers(t, members); !progress.Reached || waited > 0 {
 			t.Errorf("the wait has ended after %v with %+v", waited, progress)
+		}
+	}
+}
+
+// TestWaitAll_NamesSkippedMembers ensures that --wait-all succeeds without the members that are down, and names exactly those.
+func TestWaitAll_NamesSkippedMembers(t *testing.T) {
+	for _, down := range [][]string{nil, {"mx3"}, {"mx3", "mx4"}} {
+		members := currentMembers()
+		for _, name := range down {
+			members = append(members, cluster.Member{Name: name, Alive: cluster.Failed})
+		}
+		listMembers := func(context.Context, *client.Client, uint64) ([]cluster.Member, error) { return members, nil }
+		var stdout, stderr strings.Builder
+		a := New(Config{Stdout: &stdout, Stderr: &stderr})
+
+		if err := a.waitForAll(t.Context(), changeIndex, listMembers); err != nil || stdout.Len() > 0 {
+			t.Errorf("without %q: printed %q, and got %v", down, stdout.String(), err)
+		}
+		if named := regexp.MustCompile(`mx\d`).FindAllString(stderr.String(), -1); !slices.Equal(named, down) {
+			t.Errorf("without %q, the warnings are %q", down, stderr.String())
 		}
 	}
 }
