@@ -2,6 +2,8 @@ package tablecmd
 
 import (
 	"context"
+	"fmt"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -12,8 +14,8 @@ import (
 )
 
 // inUseHelp describes confirmUnused.
-const inUseHelp = `If Postfix has looked up the table on any relay within the last day, the command names those relays, and on a terminal
-asks for confirmation. An agent only knows of lookups since it started.`
+const inUseHelp = `On a terminal, the command asks for confirmation if the configuration of a relay names the table, or if Postfix has looked
+it up within the last day. It names the relays with such lookups. An agent only knows of lookups since it started.`
 
 // dropOrRenameCommand implements "postraft table drop" and "postraft table rename". After either, lookups
 // under the table's name fail.
@@ -40,7 +42,7 @@ func (c *dropOrRenameCommand) printDryRun(agent *client.Client, sentence string,
 	return nil
 }
 
-// confirmUnused asks for confirmation if Postfix has recently used a table. Scripts only get a warning.
+// confirmUnused asks for confirmation if Postfix has recently used a table, or is configured to. Scripts only get a warning.
 func (c *dropOrRenameCommand) confirmUnused(ctx context.Context, agent *client.Client, table string) error {
 	uses, err := agent.TableUses(ctx, table)
 	if err != nil {
@@ -48,11 +50,40 @@ func (c *dropOrRenameCommand) confirmUnused(ctx context.Context, agent *client.C
 	}
 
 	warning := describe.Uses(table, uses)
-	if len(uses.Uses) > 0 && !c.yes && !c.dryRun && c.IsInteractive() {
+	mayAsk := !c.yes && !c.dryRun && c.IsInteractive()
+	if mayAsk && len(uses.Uses) > 0 {
 		return c.Confirm(warning + ". Continue?")
 	}
 	if warning != "" {
 		c.Warnf("%s", warning)
 	}
+	if mayAsk {
+		return c.confirmNotConfigured(ctx, agent, table)
+	}
 	return nil
+}
+
+// confirmNotConfigured asks for confirmation if the configuration of a relay names a table. The lookups alone do not show that on a relay
+// that is idle or down, or whose agent has just started.
+func (c *dropOrRenameCommand) confirmNotConfigured(ctx context.Context, agent *client.Client, table string) error {
+	// A table that does not exist is not listed, so the command reports that without a question.
+	purposes, err := agent.Purposes(ctx)
+	if err != nil {
+		return err
+	}
+	for _, purpose := range purposes {
+		if purpose.Table == table && len(purpose.UsedBy) > 0 {
+			return c.Confirm(describeConfiguredUse(purpose) + " Continue?")
+		}
+	}
+	return nil
+}
+
+// describeConfiguredUse says where the relays name a table, and what happens without it.
+func describeConfiguredUse(purpose api.TablePurpose) string {
+	consequence := "Postfix defers the mail that needs a missing table."
+	if purpose.IsCache {
+		consequence = "Postfix creates this cache again, empty and with the default limits."
+	}
+	return fmt.Sprintf("The configuration of a relay names table %s, in %s. %s", purpose.Table, strings.Join(purpose.UsedBy, ", "), consequence)
 }
