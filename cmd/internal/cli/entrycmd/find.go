@@ -10,6 +10,7 @@ import (
 	"postraft/cmd/internal/cli/app"
 	"postraft/cmd/internal/cli/cmderr"
 	"postraft/cmd/internal/cli/screen"
+	"postraft/fsm"
 	"postraft/ops/tables"
 )
 
@@ -26,7 +27,7 @@ func NewFind(a *app.App) *cobra.Command {
 		Use:   "find TEXT",
 		Short: "Search the keys, values and notes of all tables",
 		Long: `Prints all entries whose key, value or note contains TEXT, ignoring case. That includes a permanent value that a temporary one
-hides. Exits 1 if there are none.`,
+hides. Exits 1 if there are none. A terminal gets aligned columns with a header, and a pipe gets fields separated by tabs.`,
 		Example: "  postraft find alice@example.com",
 		Args:    app.ExactArgs(1),
 		RunE:    a.RunE(c.run),
@@ -38,19 +39,49 @@ hides. Exits 1 if there are none.`,
 }
 
 func (c *findCommand) run(ctx context.Context, args []string) error {
-	printer := screen.NewListPrinter(c.Screen, c.writeHit)
-	err := c.Client().Find(ctx, args[0], c.tables, printer.Print)
+	printer := c.newPrinter()
+	count := 0
+	err := c.Client().Find(ctx, args[0], c.tables, func(hit tables.Hit) error {
+		count++
+		return printer.Print(hit)
+	})
 	if err := printer.Finish(err); err != nil {
 		return err
 	}
-	if printer.Count == 0 {
+	if count == 0 {
 		c.Tell(fmt.Sprintf("No entry contains %q.", args[0]), "")
 		return cmderr.ErrNotFound
 	}
 	return nil
 }
 
+func (c *findCommand) newPrinter() screen.Printer[tables.Hit] {
+	switch {
+	case !c.WantsColumns():
+		return screen.NewListPrinter(c.Screen, c.writeHit)
+	case c.long:
+		headings := append([]string{"TABLE"}, longHeadings...)
+		return screen.NewGridPrinter(c.Screen, headings, longHitCells)
+	default:
+		return screen.NewGridPrinter(c.Screen, []string{"TABLE", "KEY", "VALUE"}, hitCells)
+	}
+}
+
 func (c *findCommand) writeHit(out *bufio.Writer, hit tables.Hit) {
 	out.WriteString(hit.Table + "\t")
-	entryWriter(c.long)(out, hit.Entry)
+	if c.long {
+		writeLongEntry(out, hit.Entry)
+	} else {
+		writeEntry(out, hit.Entry)
+	}
+}
+
+func hitCells(hit tables.Hit) []string {
+	key := screen.FormatField(fsm.ToBytes(hit.Key, hit.KeyBase64))
+	value := screen.FormatLastField(fsm.ToBytes(hit.Value, hit.ValueBase64))
+	return []string{hit.Table, key, value}
+}
+
+func longHitCells(hit tables.Hit) []string {
+	return append([]string{hit.Table}, longCells(hit.Entry)...)
 }

@@ -4,7 +4,7 @@ import (
 	"bufio"
 	"bytes"
 	"context"
-	"fmt"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -29,7 +29,7 @@ func NewList(a *app.App) *cobra.Command {
 		Use:   "list TABLE",
 		Short: "Print the entries of a table in key order",
 		Long: `Prints the entries of a table in key order. The keys of a pattern table are its line numbers. With --long, a cidr table is
-listed by network instead, in the order of its rules.`,
+listed by network instead, in the order of its rules, and a terminal gets aligned columns with a header.`,
 		Example:           "  postraft list virtual_alias --prefix info@",
 		Args:              app.ExactArgs(1),
 		ValidArgsFunction: a.CompleteTable,
@@ -43,7 +43,7 @@ listed by network instead, in the order of its rules.`,
 }
 
 func (c *listCommand) run(ctx context.Context, args []string) error {
-	printer := screen.NewListPrinter(c.Screen, entryWriter(c.long))
+	printer := c.newPrinter()
 	emit := func(key []byte, item dict.Item) error {
 		if c.onlyTemporary && !item.IsTemporary() || !bytes.HasPrefix(key, []byte(c.prefix)) {
 			return nil
@@ -60,6 +60,17 @@ func (c *listCommand) run(ctx context.Context, args []string) error {
 		}
 	}
 	return printer.Finish(c.Client().Items(ctx, args[0], []byte(c.prefix), emit))
+}
+
+func (c *listCommand) newPrinter() screen.Printer[fsm.Entry] {
+	switch {
+	case !c.long:
+		return screen.NewListPrinter(c.Screen, writeEntry)
+	case c.WantsColumns():
+		return screen.NewGridPrinter(c.Screen, longHeadings, longCells)
+	default:
+		return screen.NewListPrinter(c.Screen, writeLongEntry)
+	}
 }
 
 // listNetworks calls emit with each rule of a cidr table, in their order. The key is the network, and the value its result.
@@ -99,19 +110,22 @@ func addLongFlag(cmd *cobra.Command, long *bool) {
 	cmd.Flags().BoolVar(long, "long", false, "also print the expiry and the note of each entry")
 }
 
-// entryWriter returns the function that writes an entry, with or without --long.
-func entryWriter(long bool) func(*bufio.Writer, fsm.Entry) {
-	if long {
-		return writeLongEntry
+// longHeadings are the headings of longCells.
+var longHeadings = []string{"KEY", "VALUE", "EXPIRES", "NOTE"}
+
+// longCells returns the fields that --long prints for an entry.
+func longCells(entry fsm.Entry) []string {
+	return []string{
+		screen.FormatField(fsm.ToBytes(entry.Key, entry.KeyBase64)),
+		screen.FormatField(fsm.ToBytes(entry.Value, entry.ValueBase64)),
+		screen.TimeOrDash(entry.Expires),
+		screen.TextOrDash(screen.FormatField([]byte(entry.Note))),
 	}
-	return writeEntry
 }
 
 // writeLongEntry writes the line KEY<tab>VALUE<tab>EXPIRES<tab>NOTE.
 func writeLongEntry(out *bufio.Writer, entry fsm.Entry) {
-	key := screen.FormatField(fsm.ToBytes(entry.Key, entry.KeyBase64))
-	value := screen.FormatField(fsm.ToBytes(entry.Value, entry.ValueBase64))
-	fmt.Fprintf(out, "%s\t%s\t%s\t%s\n", key, value, screen.TimeOrDash(entry.Expires), screen.TextOrDash(screen.FormatField([]byte(entry.Note))))
+	out.WriteString(strings.Join(longCells(entry), "\t") + "\n")
 }
 
 // writeEntry writes the line KEY<tab>VALUE.

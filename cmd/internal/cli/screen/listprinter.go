@@ -5,6 +5,15 @@ import (
 	"encoding/json"
 )
 
+// A Printer prints the items of a list.
+type Printer[T any] interface {
+	// Print takes the next item. It may return an error once the output has failed, so that the caller can stop.
+	Print(item T) error
+
+	// Finish ends the list. listErr is the error that has cut the list short, if any, and is returned.
+	Finish(listErr error) error
+}
+
 // A ListPrinter prints a list of any length one item at a time, as lines of text or as a JSON array.
 type ListPrinter[T any] struct {
 	out       *bufio.Writer

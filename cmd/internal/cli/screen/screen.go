@@ -97,6 +97,11 @@ func (s *Screen) WantsShortForm() bool {
 	return IsTerminal(s.Stdout) && !s.Verbose && !s.JSON
 }
 
+// WantsColumns reports whether a list goes to a person, who reads aligned columns more easily than fields that are separated by tabs.
+func (s *Screen) WantsColumns() bool {
+	return IsTerminal(s.Stdout) && !s.JSON
+}
+
 // IsTerminal reports whether a standard stream is a terminal.
 func IsTerminal(stream any) bool {
 	file, ok := stream.(*os.File)
