@@ -74,8 +74,8 @@ func (c *checker) accessTableFailed(r rule) verdict {
 // describeSubject returns a phrase such as "sender address ann@example.com" or "client host [192.0.2.1]".
 func describeSubject(subj smtp.Subject) string {
 	name := cmp.Or(subj.Name, nullSender)
-	if strings.HasPrefix(name, placeholderClientName+"[") {
-		name = strings.TrimPrefix(name, placeholderClientName)
+	if strings.HasPrefix(name, unknownClientName+"[") {
+		name = strings.TrimPrefix(name, unknownClientName)
 	}
 	if subj.Class == smtp.LoginClass {
 		return "login " + name

@@ -216,13 +216,20 @@ func (c *checker) lookupFailed(subj smtp.Subject) verdict {
 
 // skipUnspecified is like skip, for a restriction on something that the caller left open. A table that is out of order
 // fails whatever that is.
-func (c *checker) skipUnspecified(r rule, reason string) verdict {
+func (c *checker) skipUnspecified(r rule, missing Input) verdict {
 	needsNoDNS := r.Name == "check_client_access" || r.Name == "check_reverse_client_hostname_access" ||
 		r.Name == "check_helo_access" || r.Name == "check_sender_access"
 	if needsNoDNS && c.searcher.requireUsableTable(r.list.Parameter, r.Argument) != nil {
 		return c.accessTableFailed(r)
 	}
-	return c.skip(r, reason)
+	c.recorder.skip(condition{
+		parameter: r.list.Parameter,
+		check:     r.Name,
+		reason:    reasonsForMissing[missing],
+		needs:     missing,
+		onlyWarns: r.onlyWarns(),
+	})
+	return dunno
 }
 
 // skip records a restriction that cannot be evaluated, without making the outcome uncertain. It returns dunno.

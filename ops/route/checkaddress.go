@@ -75,7 +75,7 @@ func (c *checker) evaluateSender(r rule) verdict {
 	}
 	r.subject = c.session.senderSubject()
 	if !c.session.hasSender {
-		return c.skipUnspecified(r, reasonNoSender)
+		return c.skipUnspecified(r, InputSender)
 	}
 	if c.session.sender != "" {
 		return c.evaluateAddress(r)

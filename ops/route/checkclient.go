@@ -15,7 +15,7 @@ func (c *checker) evaluateClient(r rule) verdict {
 	}
 	if !client.specified() {
 		r.subject = c.session.clientSubject()
-		return c.skipUnspecified(r, reasonNoClient)
+		return c.skipUnspecified(r, InputClient)
 	}
 
 	switch r.Name {
@@ -117,7 +117,8 @@ func (c *checker) skipClientName(parameter string, r rule) {
 		parameter: parameter,
 		check:     r.Name,
 		label:     "an entry for the name of the client",
-		reason:    "an entry could match the name of the client, which was not given as NAME[IP]",
+		reason:    "an entry could match the hostname of the client, which was not given",
+		needs:     InputClient,
 	})
 }
 
@@ -147,7 +148,7 @@ func (c *checker) evaluateHelo(r rule) verdict {
 	name := c.session.helo
 	r.subject = c.session.heloSubject()
 	if name == "" {
-		return c.skipUnspecified(r, reasonNoHelo)
+		return c.skipUnspecified(r, InputHelo)
 	}
 
 	switch r.Name {

@@ -138,7 +138,7 @@ func (c *cleanup) mapSender() {
 		}
 		if c.config.isSet(bccParameter) && !c.request.isForwarded {
 			c.fail(c.searcher.requireUsableTables(bccParameter))
-			c.recorder.skipParameter(bccParameter, reasonNoSender)
+			c.recorder.skipForSender(bccParameter)
 		}
 		return
 	}

@@ -33,7 +33,12 @@ func (p *postscreen) screen(client smtpClient) *rejection {
 	if client.specified() {
 		result = p.evaluate(p.config.value(postscreenAccessList), client, false)
 	} else if p.enforces(actionParameter) && p.config.value(postscreenAccessList) != "permit_mynetworks" {
-		p.skipTest(postscreenAccessList, reasonNoClient)
+		p.recorder.skip(condition{
+			parameter: postscreenAccessList,
+			check:     "postscreen",
+			reason:    reasonsForMissing[InputClient],
+			needs:     InputClient,
+		})
 	}
 
 	switch {

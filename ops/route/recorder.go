@@ -87,16 +87,19 @@ type condition struct {
 	check     string
 	reason    string // a clause that says why the check cannot be evaluated
 	label     string // the name for Result.Unless, if it differs from check
+	needs     Input  // see Condition.Needs
 	onlyWarns bool   // the check cannot change the result
 }
 
-// Reasons for skipping a check.
-const (
-	reasonNoSender = "no sender was given"
-	reasonNoClient = "no client was given"
-	reasonNoHelo   = "no HELO name was given"
-	reasonExternal = "an external program inspects the message"
-)
+// reasonExternal is a reason for skipping a check.
+const reasonExternal = "an external program inspects the message"
+
+// reasonsForMissing has the reason for skipping a check that needs an input which the caller has left open.
+var reasonsForMissing = map[Input]string{
+	InputSender: "no sender was given",
+	InputClient: "no client was given",
+	InputHelo:   "no HELO name was given",
+}
 
 // reset prepares the recorder for a new trace. It reuses no slice, because the Result of the last trace has them.
 func (r *recorder) reset(brief bool) {
@@ -220,6 +223,7 @@ func (r *recorder) skip(c condition) {
 			Parameter: c.parameter,
 			Check:     c.check,
 			Why:       c.reason,
+			Needs:     c.needs,
 		})
 	}
 }
@@ -229,6 +233,16 @@ func (r *recorder) skipParameter(parameter, reason string) {
 		parameter: parameter,
 		check:     parameter,
 		reason:    reason,
+	})
+}
+
+// skipForSender records a parameter whose effect depends on the sender, which the caller has left open.
+func (r *recorder) skipForSender(parameter string) {
+	r.skip(condition{
+		parameter: parameter,
+		check:     parameter,
+		reason:    reasonsForMissing[InputSender],
+		needs:     InputSender,
 	})
 }
 

@@ -252,7 +252,7 @@ func (r *resolver) senderDependentValue(parameter, sender string) (string, error
 	if !r.hasSender {
 		// A muted resolution only validates an address, and does not decide where the message goes.
 		if r.config.isSet(maps.parameter) && !r.recorder.muted {
-			r.recorder.skipParameter(maps.parameter, reasonNoSender)
+			r.recorder.skipForSender(maps.parameter)
 		}
 		return r.config.value(parameter), r.searcher.requireUsableTables(maps.parameter)
 	}

@@ -182,7 +182,20 @@ type Condition struct {
 	Parameter string `json:"parameter"` // the main.cf parameter that configures the check, if there is one
 	Check     string `json:"check"`
 	Why       string `json:"why"` // a clause that says why the check was not evaluated
+
+	// Needs is the part of the Mail that the check depends on, and that the caller has left open. It is empty if there is another reason.
+	Needs Input `json:"needs,omitempty"`
 }
+
+// An Input is an optional part of a Mail.
+type Input string
+
+// The inputs. Their values are part of the API.
+const (
+	InputSender Input = "from"
+	InputClient Input = "client"
+	InputHelo   Input = "helo"
+)
 
 // A Step is one lookup or decision.
 type Step struct {

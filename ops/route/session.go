@@ -92,6 +92,9 @@ type smtpClient struct {
 // unknownClientName is Postfix's name for a client whose address it has not resolved.
 const unknownClientName = "unknown"
 
+// unknownClientAddr is what Postfix writes for a client whose address it cannot determine.
+const unknownClientAddr = "unknown"
+
 // localClient is a program on this host.
 var localClient = smtpClient{
 	addr: netip.AddrFrom4([4]byte{127, 0, 0, 1}),
@@ -164,7 +167,7 @@ func parseClient(text string) (smtpClient, error) {
 	addr, err := netip.ParseAddr(ip)
 	validName := name == "" || mailaddr.IsHostname(name)
 	if err != nil || !validName {
-		return smtpClient{}, dict.Invalidf("client %q: want IP or NAME[IP]", text)
+		return smtpClient{}, dict.Invalidf("client %q: want an IP address such as 192.0.2.7, or mail.example.org[192.0.2.7]", text)
 	}
 
 	// Postfix treats an IPv4-mapped address as IPv4, and drops the zone of an IPv6 address.
@@ -205,7 +208,6 @@ func Bare(address string) string {
 
 // Placeholders that stand in a reply for what the caller did not specify.
 const (
-	placeholderClientName = "NAME"
 	placeholderClientAddr = "IP"
 	placeholderHelo       = "HELO"
 	placeholderSender     = "SENDER"
@@ -248,15 +250,15 @@ type session struct {
 	actions accessActions
 }
 
-// clientSubject returns the client in the form name[address].
+// clientSubject returns the client in the form name[address]. Like Postfix, it writes "unknown" for a part that it does not have.
 func (s *session) clientSubject() smtp.Subject {
-	addr := placeholderClientAddr
+	addr := unknownClientAddr
 	if s.client.specified() {
 		addr = s.client.addr.String()
 	}
 	return smtp.Subject{
 		Class: smtp.ClientClass,
-		Name:  cmp.Or(s.client.name, placeholderClientName) + "[" + addr + "]",
+		Name:  cmp.Or(s.client.name, unknownClientName) + "[" + addr + "]",
 	}
 }
 

@@ -204,7 +204,7 @@ func TestTrace_Restrictions(t *testing.T) {
 			name:   "defer_if_permit outlives its list",
 			params: params{"smtpd_client_restrictions": "defer_if_permit"},
 			to:     "ann@box.test",
-			want:   deferred("450 4.7.0 <NAME[IP]>: Client host rejected: defer_if_permit requested"),
+			want:   deferred("450 4.7.0 <unknown[unknown]>: Client host rejected: defer_if_permit requested"),
 		},
 		{
 			name:   "defer_if_reject",

@@ -321,3 +321,27 @@ func TestTrace_Privacy(t *testing.T) {
 		})
 	}
 }
+
+// TestTrace_MissingInputs ensures that a skipped check says which input it needs, and that a reply names a client as Postfix would.
+func TestTrace_MissingInputs(t *testing.T) {
+	s := site{
+		params: params{
+			"smtpd_client_restrictions": "check_client_access hash:access",
+			"smtpd_helo_restrictions":   "check_helo_access hash:access",
+			"smtpd_sender_restrictions": "check_sender_access hash:access",
+		},
+		tables: tables{"hash:access": {"203.0.113.9": "REJECT"}},
+	}
+	var needs []route.Input
+	for _, condition := range s.trace(t, route.Mail{To: "ann@box.test"}).Conditions {
+		needs = append(needs, condition.Needs)
+	}
+	if want := []route.Input{route.InputClient, route.InputHelo, route.InputSender}; !reflect.DeepEqual(needs, want) {
+		t.Errorf("the conditions need %q, want %q", needs, want)
+	}
+
+	const want = "554 5.7.1 <unknown[203.0.113.9]>: Client host rejected: Access denied"
+	if got := s.trace(t, route.Mail{To: "ann@box.test", Client: "203.0.113.9"}).Reply; got != want {
+		t.Errorf("the reply is %q, want %q", got, want)
+	}
+}

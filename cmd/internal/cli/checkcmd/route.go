@@ -186,10 +186,32 @@ func (c *routeCommand) printOutcome(trace route.Result) {
 		c.printLine("%s: -v shows every step", trace.Outcome)
 	case screen.IsTerminal(c.Stdout):
 		c.printLine("These rules were not checked, and could change the result: %s.", strings.Join(checks, ", "))
-		c.printLine("Add -v to see why, or describe the sender with --from and --client.")
+		c.printLine("%s", adviseOptions(c.mail, trace.Conditions))
 	default:
 		c.printLine("%s: unless %s decides otherwise; -v shows every step", trace.Outcome, strings.Join(checks, " or "))
 	}
+}
+
+// adviseOptions returns a sentence with the options that were not given, and with which more checks could be evaluated.
+func adviseOptions(mail route.Mail, conditions []route.Condition) string {
+	isNeeded := map[route.Input]bool{}
+	for _, condition := range conditions {
+		isNeeded[condition.Needs] = true
+	}
+	var options []string
+	if isNeeded[route.InputSender] && mail.From == "" {
+		options = append(options, "--from")
+	}
+	if isNeeded[route.InputClient] && mail.Client == "" {
+		options = append(options, "--client")
+	}
+	if isNeeded[route.InputHelo] && mail.Helo == "" {
+		options = append(options, "--helo")
+	}
+	if len(options) == 0 {
+		return "Add -v to see why."
+	}
+	return "Add -v to see why, or describe the sender with " + strings.Join(options, " and ") + "."
 }
 
 // printEntries prints each entry that has changed the way of the message once. A list of valid domains or recipients has not.
