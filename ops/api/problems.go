@@ -206,6 +206,9 @@ type Coverage struct {
 	Entries int `json:"entries"`
 	Domains int `json:"domains"` // the hosted ones
 
+	// LocalTables is how many of the Tables are files of the relays, after a check of a whole cluster. Each relay's file counts.
+	LocalTables int `json:"local_tables,omitzero"`
+
 	// NoOpenRelay is true if all SMTP services were traced, and none relays for strangers.
 	NoOpenRelay bool `json:"no_open_relay"`
 }

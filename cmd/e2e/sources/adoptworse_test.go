@@ -26,8 +26,7 @@ var promise = regexp.MustCompile(`(?m)^without the (mysql|pgsql|LDAP) .*, mail t
 //
 //  1. Real SMTP sessions get the same replies and routes after the migration as before.
 //  2. If adopt has said that mail to existing recipients is accepted without the database, it is. Otherwise such mail may be
-//     deferred, but is never rejected
-//     or sent elsewhere.
+//     deferred, but is never rejected or sent elsewhere.
 func TestAdopt_NeverWorse(t *testing.T) {
 	testkit.Long(t)
 	t.Parallel()

@@ -1,6 +1,9 @@
 package table
 
-import "postraft/dict"
+import (
+	"postraft/dict"
+	"postraft/dict/fallback"
+)
 
 // Info describes a table.
 type Info struct {
@@ -17,19 +20,22 @@ type Info struct {
 
 	Temporary      int    `json:"temporary,omitempty"`       // number of entries that will expire
 	MetadataDigest string `json:"metadata_digest,omitempty"` // of notes, expiries and hidden values; empty if there are none
+
+	IsFallbackCopy bool `json:"fallback_copy,omitempty"` // the table has the answers of an SQL or LDAP table, for an outage
 }
 
 // Describe returns the Info of a table with the given name.
 func Describe(name string, t *Table) Info {
 	i := Info{
-		Name:      name,
-		Type:      t.Type,
-		Entries:   t.Len() + t.networkRules(),
-		Bytes:     t.Bytes(),
-		Version:   t.Version,
-		Digest:    t.ContentDigest().String(),
-		Settings:  Settings{Settings: t.Settings},
-		Temporary: t.TemporaryLen(),
+		Name:           name,
+		Type:           t.Type,
+		Entries:        t.Len() + t.networkRules(),
+		Bytes:          t.Bytes(),
+		Version:        t.Version,
+		Digest:         t.ContentDigest().String(),
+		Settings:       Settings{Settings: t.Settings},
+		Temporary:      t.TemporaryLen(),
+		IsFallbackCopy: fallback.IsCopy(name, t.Item),
 	}
 	if t.meta != nil {
 		i.MetadataDigest = t.meta.items.Digest().String()

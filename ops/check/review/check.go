@@ -123,6 +123,7 @@ func totalCoverage(total api.Coverage, ofHosts []api.Review) *api.Coverage {
 			continue
 		}
 		total.Tables += ofHost.Checked.Tables
+		total.LocalTables += ofHost.Checked.Tables
 		total.Entries += ofHost.Checked.Entries
 		total.Domains = max(total.Domains, ofHost.Checked.Domains)
 		total.NoOpenRelay = total.NoOpenRelay && ofHost.Checked.NoOpenRelay

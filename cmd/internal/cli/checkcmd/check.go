@@ -4,7 +4,6 @@ package checkcmd
 
 import (
 	"context"
-	"fmt"
 	"slices"
 	"time"
 
@@ -14,7 +13,6 @@ import (
 	"postraft/cmd/internal/cli/cmderr"
 	"postraft/cmd/internal/cli/describe"
 	"postraft/cmd/internal/cli/screen"
-	"postraft/dict/base/plural"
 	"postraft/ops/api"
 )
 
@@ -85,7 +83,10 @@ func (c *checkCommand) run(ctx context.Context, tables []string) error {
 	if len(review.Problems) > 0 {
 		return cmderr.SilentExit(api.ExitNotFound)
 	}
-	return nil
+	if review.Checked == nil || c.JSON || !screen.IsTerminal(c.Stdout) {
+		return nil
+	}
+	return c.printSummary(ctx, review, tables)
 }
 
 func (c *checkCommand) auditCluster(ctx context.Context, tables []string) (api.Review, error) {
@@ -160,21 +161,5 @@ func (c *checkCommand) printReview(review api.Review) error {
 			c.PrintItem("", problem.String())
 		}
 	}
-	if len(review.Problems) == 0 && review.Checked != nil && screen.IsTerminal(c.Stdout) {
-		c.PrintItem("", describeCoverage(*review.Checked))
-		if len(review.Remarks) > len(review.Remarks.Faults()) {
-			c.PrintItem("", "The unreadable files and tables above were not checked.")
-		}
-	}
 	return nil
-}
-
-func describeCoverage(checked api.Coverage) string {
-	text := fmt.Sprintf("No problems in %s with %s, for %s.",
-		plural.Count(checked.Tables, "table", "tables"), plural.Count(checked.Entries, "entry", "entries"),
-		plural.Count(checked.Domains, "hosted domain", "hosted domains"))
-	if checked.NoOpenRelay {
-		return text + " No service relays mail for untrusted clients."
-	}
-	return text + " This check could not rule out an open relay."
 }

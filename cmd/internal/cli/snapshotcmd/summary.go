@@ -72,9 +72,9 @@ func (info snapshotInfo) describe(now time.Time) string {
 
 // describeContent returns a text such as "2 tables with 14 entries".
 func (info snapshotInfo) describeContent() string {
-	entries := 0
-	for _, table := range info.Tables {
-		entries += table.Entries
+	totals := describe.TotalsOf(info.Tables)
+	if totals.FallbackCopies == 0 {
+		return totals.String()
 	}
-	return plural.Count(len(info.Tables), "table", "tables") + " with " + plural.Count(entries, "entry", "entries")
+	return totals.String() + " and " + plural.Count(totals.FallbackCopies, "fallback copy", "fallback copies")
 }

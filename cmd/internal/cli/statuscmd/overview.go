@@ -10,12 +10,10 @@ package statuscmd
 
 import (
 	"fmt"
-	"slices"
 	"time"
 
 	"postraft/cmd/internal/cli/describe"
 	"postraft/cmd/internal/cli/screen"
-	"postraft/dict"
 	"postraft/dict/base/plural"
 	"postraft/ops/api"
 )
@@ -87,21 +85,13 @@ func describeCluster(status api.Status) string {
 	return text + ", and " + status.Leader + " is the leader"
 }
 
-// describeTables returns a text such as "12, with 840 entries and 1 mirror". It leaves out the fallback copies of SQL and LDAP tables.
+// describeTables returns a text such as "12, with 840 entries and 1 mirror".
 func describeTables(status api.Status) string {
-	tables := 0
-	entries := 0
-	for _, table := range status.Tables {
-		isFallback := slices.ContainsFunc(status.Fallbacks, func(state api.FallbackState) bool { return state.Copy == table.Name })
-		if !isFallback && !dict.IsReserved(table.Name) {
-			tables++
-			entries += table.Entries
-		}
-	}
-	if tables == 0 {
+	totals := describe.TotalsOf(status.Tables)
+	if totals.Tables == 0 {
 		return "none"
 	}
-	text := fmt.Sprintf("%d, with %s %s", tables, screen.GroupDigits(entries), plural.Form(entries, "entry", "entries"))
+	text := fmt.Sprintf("%d, with %s", totals.Tables, totals.DescribeEntries())
 	if len(status.Mirrors) > 0 {
 		text += " and " + plural.Count(len(status.Mirrors), "mirror", "mirrors")
 	}
