@@ -13,7 +13,7 @@ type MergeAction string
 
 // The actions.
 const (
-	MergeNothing MergeAction = ""        // the version stays held
+	NoDecision   MergeAction = ""        // the version stays held
 	MergeForce   MergeAction = "force"   // merge it, whatever holds it
 	MergeDiscard MergeAction = "discard" // the table is right; only later edits are merged
 

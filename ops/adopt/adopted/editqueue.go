@@ -1,13 +1,8 @@
 package adopted
 
 // Somebody who runs "postmap virtual && sendmail jobs" expects the new alias to work at once, but its merge takes a moment. So this file
-// keeps a queue of the files that have changed, and says when each is due to be examined:
-//
-//	state      event                                                  next state
-//	any        a poll finds a new stamp on the text or indexed file   waiting
-//	waiting    the file was examined, and nothing is left to do       idle
-//	waiting    it was examined, and is held or has a warning          retrying
-//	retrying   it was examined again, and nothing is left to do       idle
+// keeps a queue of all migrated files, and says which of them are due to be examined. queuedfile.go has the states of one file, and
+// pendingedits.go tells the lookups which tables are out of date meanwhile.
 
 import (
 	"path/filepath"
@@ -18,25 +13,6 @@ import (
 	"time"
 
 	"postraft/ops/adopt/adoptedfile"
-	"postraft/ops/host/fsutil"
-)
-
-const (
-	// A file has settled, and is taken to be complete, once it has stayed unchanged for one of these times.
-	indexedSettleTime = 200 * time.Millisecond
-	textSettleTime    = 5 * time.Second // No event says that a script has finished writing a text.
-
-	// postmapTime is how long after an edit of a text its postmap may start, before it counts as forgotten.
-	postmapTime = time.Second
-
-	// maxSettleWait is how long a file may keep changing before it is merged nevertheless. If it has lost several keys, it may be half
-	// written, and waits for maxWriteTime.
-	maxSettleWait = 10 * time.Second
-	maxWriteTime  = time.Minute
-
-	// A retry is due after minRetryInterval if its table or the board has changed, and otherwise after maxRetryInterval.
-	minRetryInterval = time.Second
-	maxRetryInterval = 10 * time.Second
 )
 
 // An editQueue knows which original files wait to be examined. It is safe for concurrent use, and never waits for a merge.
@@ -47,52 +23,6 @@ type editQueue struct {
 	files map[string]*queuedFile
 	order []*queuedFile // the same files, sorted by table
 	last  int           // the position in order of the file that pollNext has visited last
-}
-
-// A queueState says whether a file needs to be examined.
-type queueState int
-
-const (
-	idle     queueState = iota
-	waiting             // the file has changed, and is examined once it has settled
-	retrying            // the file is examined again from time to time
-)
-
-// A queuedFile is the state of the original file of one table.
-type queuedFile struct {
-	original  adoptedfile.Original
-	directory string // of original.Path
-
-	isPolled  bool
-	files     adoptedfile.Files // at the last poll; zero if they were missing
-	settlesAt time.Time
-
-	state        queueState
-	waitingSince time.Time // valid in the state waiting
-	isMerging    bool      // the file is waiting with a new version
-	examinedAt   time.Time // of the last attempt
-	outcome      outcome   // of the last examination
-	staleSince   time.Time // valid while the outcome makes the table stale
-}
-
-// An outcome is what the queue must know about the examination of a file.
-type outcome struct {
-	status     adoptedfile.Status
-	hasLeftOut bool
-	cluster    clusterVersion
-}
-
-// A clusterVersion changes whenever something outside this host may have ended a hold.
-type clusterVersion struct {
-	table  uint64 // the version of the raft table
-	trails uint64 // changes with the trails of the other relays
-}
-
-// A dueFile names a file that is to be examined now.
-type dueFile struct {
-	table        string
-	completeness adoptedfile.Completeness
-	files        adoptedfile.Files // as the queue has seen them
 }
 
 func newEditQueue() *editQueue {
@@ -110,7 +40,7 @@ func (q *editQueue) setFiles(originals []adoptedfile.Original, now time.Time) {
 	for _, original := range originals {
 		file := q.files[original.Table]
 		if file == nil || file.original.Path != original.Path {
-			file = &queuedFile{directory: filepath.Dir(original.Path)}
+			file = &queuedFile{}
 		}
 		file.original = original
 		files[original.Table] = file
@@ -142,7 +72,7 @@ func (q *editQueue) directories() map[string]bool {
 	defer q.mu.Unlock()
 	directories := map[string]bool{}
 	for _, file := range q.order {
-		directories[file.directory] = true
+		directories[filepath.Dir(file.original.Path)] = true
 	}
 	return directories
 }
@@ -191,36 +121,6 @@ func (q *editQueue) pollLocked(files []*queuedFile, now time.Time) {
 	}
 }
 
-// poll puts a file into the state waiting if it has changed, and reports whether it has.
-func (f *queuedFile) poll(now time.Time) bool {
-	files, _ := f.original.Locate() // The examination finds out why there are none.
-	if f.isPolled && files == f.files {
-		return false
-	}
-	isMissing := files.Version == fsutil.Stamp{}
-	hasNewVersion := !isMissing && files.Version != f.files.Version && f.original.HasNewVersion(files)
-	switch {
-	case hasNewVersion && f.original.IsTextTable():
-		f.settlesAt = now.Add(textSettleTime)
-	case hasNewVersion:
-		f.settlesAt = now.Add(indexedSettleTime)
-	case !f.isPolled:
-		f.settlesAt = now
-	case !f.isMerging:
-		f.settlesAt = now.Add(postmapTime) // Many programs also remove a file for a moment while they write it.
-	}
-
-	startsMerge := hasNewVersion && !f.isMerging && !f.original.IsInherited(files)
-	if f.state != waiting || startsMerge {
-		f.waitingSince = now
-	}
-	f.state = waiting
-	f.isMerging = f.isMerging || startsMerge
-	f.isPolled = true
-	f.files = files
-	return true
-}
-
 // due returns the files that are to be examined now. If there are any, it adds all retries, because one edit may make another one valid.
 func (q *editQueue) due(now time.Time, versionOf func(table string) clusterVersion) []dueFile {
 	q.mu.Lock()
@@ -228,44 +128,18 @@ func (q *editQueue) due(now time.Time, versionOf func(table string) clusterVersi
 	var edits, retries []dueFile
 	isRetryDue := false
 	for _, file := range q.order {
-		switch file.state {
-		case waiting:
-			if file.isReady(now) {
-				edits = append(edits, file.asDue(now))
-			}
-		case retrying:
+		switch {
+		case file.isWaiting() && file.isReady(now):
+			edits = append(edits, file.asDue(now))
+		case file.state == retrying:
 			retries = append(retries, file.asDue(now))
-			age := now.Sub(file.examinedAt)
-			if age >= maxRetryInterval || age >= minRetryInterval && versionOf(file.original.Table) != file.outcome.cluster {
-				isRetryDue = true
-			}
+			isRetryDue = isRetryDue || file.isRetryDue(now, versionOf)
 		}
 	}
 	if len(edits) == 0 && !isRetryDue {
 		return nil
 	}
 	return append(edits, retries...)
-}
-
-// isReady reports whether a waiting file has settled, or has waited long enough.
-func (f *queuedFile) isReady(now time.Time) bool {
-	if !now.Before(f.settlesAt) {
-		return true
-	}
-	return now.Sub(f.waitingSince) >= maxSettleWait && now.Sub(f.examinedAt) >= minRetryInterval
-}
-
-func (f *queuedFile) asDue(now time.Time) dueFile {
-	due := dueFile{table: f.original.Table, files: f.files}
-	switch {
-	case !now.Before(f.settlesAt):
-		due.completeness = adoptedfile.Settled
-	case now.Sub(f.waitingSince) >= maxWriteTime:
-		due.completeness = adoptedfile.Overdue
-	default:
-		due.completeness = adoptedfile.Changing
-	}
-	return due
 }
 
 // dueOnRequest returns some files, whether or not they need to be examined.
@@ -287,7 +161,7 @@ func (q *editQueue) isAnyWaitingSince(tables []string, since time.Time) bool {
 	defer q.mu.Unlock()
 	return slices.ContainsFunc(tables, func(table string) bool {
 		file := q.files[table]
-		return file != nil && file.state == waiting && !file.waitingSince.After(since)
+		return file != nil && file.isWaiting() && !file.waitingSince.After(since)
 	})
 }
 
@@ -309,27 +183,14 @@ func (q *editQueue) finish(due dueFile, original adoptedfile.Original, result ou
 	if file == nil {
 		return
 	}
-	wasStale := file.isMerging || file.outcome.isStale()
-	if !file.outcome.isStale() {
-		file.staleSince = now
-	}
+	wasStale := file.isStale()
 	file.original = original
-	file.outcome = result
-	file.examinedAt = now
-	file.isMerging = false
-	file.state = idle
-	if result.status.Held != nil || result.status.Unbuilt != nil || result.hasLeftOut {
-		file.state = retrying
-	}
+	file.finish(due.files, result, now)
 
-	// A change during the examination starts a new wait. Nothing is published before that, so the table is stale without a gap.
-	file.files = due.files
-	hasChanged := file.poll(now)
-	if hasChanged || wasStale || result.isStale() {
+	// The file may have changed again during the examination. It is polled before the lookups learn anything, so that its table does not
+	// count as current for a moment.
+	file.poll(now)
+	if wasStale || file.isStale() {
 		q.publishLocked()
 	}
-}
-
-func (o outcome) isStale() bool {
-	return o.status.HeldHasNewKeys || o.status.UnbuiltHasNewKeys
 }

@@ -65,7 +65,7 @@ func (p Reporter) mergeFiles(r *gate.Request) ([]api.FileMerge, error) {
 	if err != nil {
 		return nil, err
 	}
-	actions := []api.MergeAction{api.MergeNothing, api.MergeForce, api.MergeDiscard, api.MergeRepair}
+	actions := []api.MergeAction{api.NoDecision, api.MergeForce, api.MergeDiscard, api.MergeRepair}
 	if !slices.Contains(actions, request.Action) {
 		return nil, api.Errorf(api.BadData, "unknown action %q", request.Action)
 	}

@@ -42,20 +42,20 @@ func (m *Monitor) Merge(ctx context.Context, request api.MergeRequest) ([]api.Fi
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	for _, table := range tables {
-		m.originals.Files[table].ForgetReadError()
+		m.originals.Files[table].ForgetReadErrors()
 	}
 	r := m.newRoundLocked(ctx, request, time.Now)
-	if err := r.run(ctx, m.edits.dueOnRequest(tables, time.Now())); err != nil {
+	results, err := r.run(ctx, m.edits.dueOnRequest(tables, time.Now()))
+	if err != nil {
 		return nil, err
 	}
-	var reports []api.FileMerge
+	reports := []api.FileMerge{}
 	hasShownWarnings := false
-	for _, table := range tables {
-		f := m.originals.Files[table]
-		report := m.reportOn(f)
-		report.Outcome = r.actedOn[table]
+	for _, result := range results {
+		report := m.reportOn(result.file)
+		report.Outcome = result.decision
 		reports = append(reports, report)
-		if request.IsShown && f.MarkShown() {
+		if request.IsShown && result.file.Report.MarkShown() {
 			hasShownWarnings = true
 		}
 	}

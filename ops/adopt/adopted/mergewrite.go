@@ -21,31 +21,43 @@ import (
 	"postraft/ops/tables"
 )
 
-// A holdError is a failed write for which this package knows the reason of the hold. See api.HeldVersion for its fields.
-type holdError struct {
-	reason api.HoldReason
-	cause  string
-	remedy string
+// overrides lists the safeguards that a write skips. The zero value, which skips none, is for an unattended merge.
+type overrides struct {
+	limits   bool // the removal limit, and the setting watch_max_change
+	loops    bool // the rule against a mail loop on another relay
+	owner    bool // the rule that a source or a watched file owns its table
+	problems bool // the table's policy to refuse a change with problems
+	commands bool // the rule that only an operator adds the first alias to a command
 }
 
-func (e *holdError) Error() string { return e.cause }
+// overridesOf returns the overrides for an operator's decision to merge a held version.
+func overridesOf(action api.MergeAction) overrides {
+	if action == api.MergeRepair {
+		return overrides{limits: true, loops: true}
+	}
+	return overrides{limits: true, loops: true, owner: true, problems: true, commands: true}
+}
 
 // writeOrHold writes one merge, and holds its version if that fails.
-func (r *round) writeOrHold(ctx context.Context, action api.MergeAction, merge *adoptedfile.Merge) error {
-	err := r.write(ctx, action, merge)
-	if err == nil || merge.File.Held != nil {
-		return err
+func (r *round) writeOrHold(ctx context.Context, skip overrides, merge *adoptedfile.Merge) error {
+	err := r.write(ctx, skip, merge)
+	if err == nil {
+		return nil
 	}
-	if hold, isHold := errors.AsType[*holdError](err); isHold {
-		merge.Hold(hold.reason, hold.cause, hold.remedy)
-		return err
+	hold, isHold := errors.AsType[*adoptedfile.Hold](err)
+	if !isHold {
+		hold = &adoptedfile.Hold{Reason: api.HeldRefused, Cause: describeFailure(err)}
+		if addsFirstCommand(merge) {
+			hold.Remedy = "move the aliases to commands and files into a file that is not migrated, and add that to alias_maps"
+		}
 	}
-	remedy := ""
-	if merge.File.Type == dict.TypeAliases && localtarget.AreIntroduced(merge.Table.Permanent().All(), merge.Entries().All()) {
-		remedy = "move the aliases to commands and files into a file that is not migrated, and add that to alias_maps"
-	}
-	merge.Hold(api.HeldRefused, describeFailure(err), remedy)
+	merge.Hold(hold)
 	return err
+}
+
+// addsFirstCommand reports whether a merge gives a table of local aliases its first alias to a command or a file.
+func addsFirstCommand(merge *adoptedfile.Merge) bool {
+	return merge.File.Type == dict.TypeAliases && localtarget.AreIntroduced(merge.Table.Permanent().All(), merge.Entries().All())
 }
 
 // describeFailure returns the cause of a failed write, without the advice that a refusal has for a command.
@@ -57,19 +69,19 @@ func describeFailure(err error) string {
 }
 
 // write writes some merges as one change, and makes their versions the bases.
-func (r *round) write(ctx context.Context, action api.MergeAction, merges ...*adoptedfile.Merge) error {
-	problems, err := r.rehearse(ctx, action, merges)
+func (r *round) write(ctx context.Context, skip overrides, merges ...*adoptedfile.Merge) error {
+	problems, err := r.rehearse(ctx, skip, merges)
 	if err != nil {
 		return err
 	}
 	for _, merge := range merges {
 		if err := r.originals.BeginWrite(merge); err != nil {
-			return err
+			return adoptedfile.HoldUnstored(err)
 		}
 	}
 
 	// After an error, the next examination finds out whether the write has happened.
-	result, err := r.submit(ctx, action, merges, service.WriteOptions{})
+	result, err := r.submit(ctx, skip, merges, service.WriteOptions{})
 	if err != nil {
 		return err
 	}
@@ -84,7 +96,6 @@ func (r *round) write(ctx context.Context, action api.MergeAction, merges ...*ad
 		if err := r.originals.FinishWrite(merge, last); err != nil {
 			return err
 		}
-		r.rebased = append(r.rebased, merge.File.Table)
 		delete(r.bounceChecks, merge.File.Table)
 		r.logMerge(merge.File)
 	}
@@ -93,17 +104,17 @@ func (r *round) write(ctx context.Context, action api.MergeAction, merges ...*ad
 
 // rehearse returns the problems that some merges introduce, or the error that keeps them from being written. Unlike the write, a dry run
 // takes the time to find all problems.
-func (r *round) rehearse(ctx context.Context, action api.MergeAction, merges []*adoptedfile.Merge) (api.Problems, error) {
+func (r *round) rehearse(ctx context.Context, skip overrides, merges []*adoptedfile.Merge) (api.Problems, error) {
 	for _, merge := range merges {
-		if err := r.checkAllowed(action, merge); err != nil {
+		if err := r.checkAllowed(skip, merge); err != nil {
 			return nil, err
 		}
 	}
-	result, err := r.submit(ctx, action, merges, service.WriteOptions{DryRun: true, SkipEffects: true})
+	result, err := r.submit(ctx, skip, merges, service.WriteOptions{DryRun: true, SkipEffects: true})
 	if err != nil {
 		return nil, err
 	}
-	if action == api.MergeNothing {
+	if !skip.loops {
 		if err := checkNoLoop(result.Review.Problems, r.cluster.Service.Node().Name()); err != nil {
 			return nil, err
 		}
@@ -112,14 +123,13 @@ func (r *round) rehearse(ctx context.Context, action api.MergeAction, merges []*
 }
 
 // checkAllowed applies the rules that need no dry run.
-func (r *round) checkAllowed(action api.MergeAction, merge *adoptedfile.Merge) error {
-	if action == api.MergeForce {
-		return nil
+func (r *round) checkAllowed(skip overrides, merge *adoptedfile.Merge) error {
+	if !skip.owner {
+		if err := r.checkOwner(merge.File.Table); err != nil {
+			return err
+		}
 	}
-	if err := r.checkOwner(merge.File.Table); err != nil {
-		return err
-	}
-	if action == api.MergeRepair {
+	if skip.limits {
 		return nil
 	}
 	return checkMaxChange(merge, r.settings.MaxChange)
@@ -131,7 +141,7 @@ func (r *round) checkOwner(table string) error {
 	if len(owners) == 0 {
 		return nil
 	}
-	return &holdError{reason: api.HeldOtherOwner, cause: owners[0].Text, remedy: "make the same change there"}
+	return &adoptedfile.Hold{Reason: api.HeldOtherOwner, Cause: owners[0].Text, Remedy: "make the same change there"}
 }
 
 // checkMaxChange returns an error if a merge changes or deletes more than a percentage of its table. Zero means no limit.
@@ -148,10 +158,10 @@ func checkNoLoop(problems api.Problems, ownNode string) error {
 	for _, problem := range problems {
 		others := slices.DeleteFunc(slices.Clone(problem.NodeNames()), func(node string) bool { return node == ownNode })
 		if problem.IsLoop && len(others) > 0 {
-			return &holdError{
-				reason: api.HeldLoop,
-				cause:  fmt.Sprintf("the mail for %s would loop on %s", problem.Key, strings.Join(others, " and ")),
-				remedy: "put a route for this relay alone into a file that is not migrated, and list that first in main.cf",
+			return &adoptedfile.Hold{
+				Reason: api.HeldLoop,
+				Cause:  fmt.Sprintf("the mail for %s would loop on %s", problem.Key, strings.Join(others, " and ")),
+				Remedy: "put a route for this relay alone into a file that is not migrated, and list that first in main.cf",
 			}
 		}
 	}
@@ -159,27 +169,27 @@ func checkNoLoop(problems api.Problems, ownNode string) error {
 }
 
 // submit passes some merges to the write path. options has only what distinguishes a dry run.
-func (r *round) submit(ctx context.Context, action api.MergeAction, merges []*adoptedfile.Merge,
+func (r *round) submit(ctx context.Context, skip overrides, merges []*adoptedfile.Merge,
 	options service.WriteOptions) (service.Result, error) {
 	var operation tables.ImportTables
 	var paths []string
 	for _, merge := range merges {
-		operation.Imports = append(operation.Imports, importOf(merge, action))
+		operation.Imports = append(operation.Imports, importOf(merge, skip))
 		paths = append(paths, merge.File.Path)
 	}
 	author := fsm.EditAuthor(strings.Join(paths, " and "))
 	caller := auth.JobNamed(author)
-	options.IsEdit = true
-	if action == api.MergeForce {
-		caller = auth.OperatorNamed(author) // Only an operator may add the first alias to a command.
-		options.OverrideSource = true
-		options.AcceptProblems = true
+	if skip.commands {
+		caller = auth.OperatorNamed(author)
 	}
+	options.IsEdit = true
+	options.OverrideSource = skip.owner
+	options.AcceptProblems = skip.problems
 	return r.cluster.Service.Session(caller).Submit(ctx, &operation, options)
 }
 
 // importOf returns the import that gives a table its merged entries, on the condition that the table is still as the merge has found it.
-func importOf(merge *adoptedfile.Merge, action api.MergeAction) *tables.ImportTable {
+func importOf(merge *adoptedfile.Merge, skip overrides) *tables.ImportTable {
 	before := merge.Table.Permanent()
 
 	// The removal limit refuses to delete all entries of a table, but one lost key is an ordinary edit.
@@ -187,10 +197,10 @@ func importOf(merge *adoptedfile.Merge, action api.MergeAction) *tables.ImportTa
 	options := tables.ImportOptions{
 		Type:     merge.Table.Type,
 		IfDigest: before.Digest().String(),
-		Force:    action != api.MergeNothing || hasOneEntry,
+		Force:    skip.limits || hasOneEntry,
 
-		// The history must record a merge. The first "postraft apply" takes the last plain import for its base, and would delete the
-		// entries of that import that its file lacks, including those that people have put.
+		// With WayImport, the first "postraft apply" would take this table for the content of a file, and delete the entries that
+		// people have put.
 		Way: fsm.WayMerge,
 	}
 	return &tables.ImportTable{Table: merge.File.Table, Options: options, Content: merge.Entries()}

@@ -11,6 +11,7 @@ package adopted
 import (
 	"time"
 
+	"postraft/ops/adopt/adoptedfile"
 	"postraft/ops/api"
 )
 
@@ -56,11 +57,11 @@ func (m *Monitor) AwaitMerge(table string) {
 func (q *editQueue) publishLocked() {
 	next := &pendingEdits{waitUntil: map[string]time.Time{}, replacedCh: make(chan struct{})}
 	for _, file := range q.order {
-		if !file.isMerging && !file.outcome.isStale() {
+		if !file.isStale() {
 			continue
 		}
 		next.staleTables = append(next.staleTables, file.staleness())
-		if file.isMerging && !file.original.IsTextTable() {
+		if file.state == edited && file.original.Layout() != adoptedfile.TextOnly {
 			next.waitUntil[file.original.Table] = file.waitingSince.Add(maxLookupWait)
 		}
 	}
@@ -68,11 +69,16 @@ func (q *editQueue) publishLocked() {
 	close(previous.replacedCh)
 }
 
+// isStale reports whether the table may lack a key that its file has.
+func (f *queuedFile) isStale() bool {
+	return f.state == edited || f.outcome.hasNewKeys()
+}
+
 // staleness says why the table of a file is stale. It counts as transient, because a lasting cause has its own warning.
 func (f *queuedFile) staleness() api.StaleTable {
 	state := api.StaleTable{Table: f.original.Table, Since: f.staleSince, Transient: true, IsEdited: true}
 	switch {
-	case f.isMerging:
+	case f.state == edited:
 		state.Reason = "the edit of " + f.original.Path + " is being merged"
 		state.Since = f.waitingSince
 	case f.outcome.status.HeldHasNewKeys:

@@ -9,10 +9,11 @@
 //
 //	tracker.go      the list of files on this host; original.go has what is stored about each
 //	locate.go       finds the file that has the present version, which read.go and readindexed.go read
-//	examine.go      the steps from a new version to a merge that can be written, or to a hold
-//	record.go       stores the new base, so that a crash at any point loses no edit; versions.go has its files
+//	examine.go      the steps from a new version to a merge that can be written; hold.go has the reasons against that
+//	write.go        stores the new base, so that a crash at any point loses no edit; versions.go has its files
+//	report.go       what the merges have to tell the operator
 //	unbuilt.go      notices a forgotten postmap
-//	inherited.go    finds a base where none was stored in this form
+//	oldformat.go    finds a base for a file that was stored without one
 //	ownwrite.go     recognizes a version that "postraft adopt" has written
 //	writers.go      says whether only root can write a file
 package adoptedfile

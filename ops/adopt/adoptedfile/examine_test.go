@@ -210,8 +210,8 @@ func TestExamine_Crash(t *testing.T) {
 	h.edit("a 3\nb 2\n")
 	merge := h.examine()
 	h.must(os.Rename(string(h.store), string(h.store)+".away"))
-	if err := h.tracker.BeginWrite(merge); err == nil || h.file().Held == nil {
-		t.Errorf("a version that cannot be stored would be written: %v", err)
+	if err := h.tracker.BeginWrite(merge); err == nil {
+		t.Error("a version that cannot be stored would be written")
 	}
 	h.must(os.Rename(string(h.store)+".away", string(h.store)))
 	h.wantMerged("once it can be stored", "a=later b=2", "")
@@ -236,14 +236,14 @@ func TestExamine_Supplied(t *testing.T) {
 	request := h.request()
 	supplied, err := h.store.Supply(t.Context(), request.Reader, h.file().Original)
 	h.must(err)
-	request.Supplied = supplied
+	request.ReadByRoot = supplied
 	merge, err := h.tracker.Examine(t.Context(), h.file(), request)
 	h.must(err)
 	if held := h.file().Held; merge == nil || held == nil || held.Reason != api.HeldUnreadable || held.AddedCount != 1 {
 		t.Fatalf("the hold is %+v", held)
 	}
 
-	request.Supplied.Changed--
+	request.ReadByRoot.Changed--
 	h.tracker.Examine(t.Context(), h.file(), request)
 	if held := h.file().Held; held != nil {
 		t.Errorf("an outdated version was used: %+v", held)
@@ -260,7 +260,7 @@ func TestExamine_Memory(t *testing.T) {
 	h.edit("a 1\n" + text.String())
 	h.memory = budget.New(budget.Config{Limit: 1, InUse: func() int64 { return 1 << 20 }})
 	h.wantMerged("without memory", "a=1", api.HeldUnreadable)
-	if err := h.file().lastRead.err; !errors.Is(err, budget.ErrExhausted) {
+	if err := h.file().cache.version.err; !errors.Is(err, budget.ErrExhausted) {
 		t.Errorf("the error is %v", err)
 	}
 }
@@ -278,10 +278,10 @@ func TestTrack_EditDuringMigration(t *testing.T) {
 // writeListWithoutBase replaces the list by one whose digest is that of the entries which had reached the table, and not that of a version.
 func (h *host) writeListWithoutBase(reached *packed.Table, isReported bool) {
 	file, _ := h.describe("hash", dict.TypeHash)
-	original := Original{AdoptedFile: file, WasReported: isReported}
+	original := Original{AdoptedFile: file, HadEditWarning: isReported}
 	files, err := original.Locate()
 	h.must(err)
-	original.Stat = files.Text.Stat
+	original.Stat = files.TextStamp.Stat
 	original.markSeen(files)
 	original.Digest = reached.Digest().String()
 	h.must(h.store.writeVersion(versionPrefix+"file", reached.All()))
@@ -290,8 +290,8 @@ func (h *host) writeListWithoutBase(reached *packed.Table, isReported bool) {
 	h.must(os.WriteFile(h.store.path(originalsFile), data, 0o600))
 }
 
-// TestInherit ensures that finding a base changes no entry, lists what had not been merged, and loses no edit that nobody had seen.
-func TestInherit(t *testing.T) {
+// TestUpgrade ensures that finding a base changes no entry, lists what had not been merged, and loses no edit that nobody had seen.
+func TestUpgrade(t *testing.T) {
 	for name, test := range map[string]struct {
 		isReported        bool
 		whileDown         string // a new text, if any
@@ -340,7 +340,7 @@ func TestExamine_MarksHeldVersionSeen(t *testing.T) {
 	h.must(err)
 	files, err := h.file().Locate()
 	h.must(err)
-	want := fmt.Sprintf(`"database":{"size":%d,"modified":%d}},"digest":%q}`, files.Version.Size, files.Version.Modified, h.file().Digest)
+	want := fmt.Sprintf(`"database":{"size":%d,"modified":%d}},"digest":%q}`, files.VersionStamp.Size, files.VersionStamp.Modified, h.file().Digest)
 	if !strings.Contains(string(data), `"last_merge":{"stats":`) || !strings.Contains(string(data), want) {
 		t.Errorf("the list lacks %s: %s", want, data)
 	}

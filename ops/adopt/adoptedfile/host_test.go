@@ -145,7 +145,7 @@ func (h *host) request() Request {
 		Reader:       Reader{ConfigDir: h.configDir, Memory: h.memory.NewReservation("")},
 		Table:        h.table("file"),
 		Log:          filemerge.TableLog{History: h.node.FSM().History(), State: h.node.FSM().State(), Table: "file", OwnNode: h.node.Name()},
-		SettledStamp: files.Version,
+		SettledStamp: files.VersionStamp,
 	}
 }
 

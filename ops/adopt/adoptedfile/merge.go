@@ -14,24 +14,31 @@ type Merge struct {
 	File  *TrackedFile
 	Table *fsm.Table // before the merge
 
-	files  Files         // zero if it is not known which files have the version
-	base   *packed.Table // nil if it is unknown; the version then deletes nothing
-	input  filemerge.Input
-	result filemerge.Result
+	files   Files // zero if it is not known which files have the version
+	hasBase bool  // otherwise the base is unknown and counts as empty, so that the version deletes nothing
+	input   filemerge.Input
+	result  filemerge.Result
 }
 
-func (t *Tracker) newMerge(f *TrackedFile, request Request, files Files, version *packed.Table) *Merge {
-	base := t.baseOf(f, request.Table)
+func (e *examination) newMerge(files Files, version *packed.Table) *Merge {
+	base := e.base()
 	input := filemerge.Input{
-		TableType:   request.Table.Type,
-		HasLists:    request.HasLists,
+		TableType:   e.request.Table.Type,
+		HasLists:    e.request.HasLists,
 		Base:        cmp.Or(base, new(packed.Table)),
 		Version:     version,
-		Table:       request.Table.Permanent(),
-		OldText:     t.store.OldText(f.Original),
-		ReadHistory: request.Log.Read,
+		Table:       e.request.Table.Permanent(),
+		OldText:     e.tracker.store.OldText(e.file.Original),
+		ReadHistory: e.request.Log.Read,
 	}
-	return &Merge{File: f, Table: request.Table, files: files, base: base, input: input, result: filemerge.Merge(input)}
+	return &Merge{
+		File:    e.file,
+		Table:   e.request.Table,
+		files:   files,
+		hasBase: base != nil,
+		input:   input,
+		result:  filemerge.Merge(input),
+	}
 }
 
 // Entries returns the permanent entries of the table after the merge.
@@ -39,9 +46,9 @@ func (m *Merge) Entries() *packed.Table {
 	return m.result.Entries
 }
 
-// ChangesTable reports whether the merge needs a write.
-func (m *Merge) ChangesTable() bool {
-	return m.result.Entries.Digest() != m.input.Table.Digest()
+// isInTable reports whether the table already has every edit that the merge would write.
+func (m *Merge) isInTable() bool {
+	return len(m.result.Unordered) == 0 && m.result.Entries.Digest() == m.input.Table.Digest()
 }
 
 // Changes returns what the merge does to the table.
@@ -54,23 +61,23 @@ func (m *Merge) Digest() string {
 	return m.input.Version.Digest().String()
 }
 
-// Hold records that the version is not written. See api.HeldVersion for cause and remedy.
-func (m *Merge) Hold(reason api.HoldReason, cause, remedy string) {
+// Hold records in the Status of the file that the version is not written, and what forcing it would change.
+func (m *Merge) Hold(hold *Hold) {
 	changes := filemerge.Compare(m.input.TableType, m.input.Table, m.forcedResult().Entries)
-	m.File.Held = &api.HeldVersion{Reason: reason, Cause: cause, Remedy: remedy, Digest: m.Digest(), KeyChanges: changes.Abridged()}
+	m.File.Held = &api.HeldVersion{
+		Reason:     hold.Reason,
+		Cause:      hold.Cause,
+		Remedy:     hold.Remedy,
+		Digest:     m.Digest(),
+		KeyChanges: changes.Abridged(),
+	}
 	m.File.HeldHasNewKeys = len(changes.Added) > 0
-}
-
-// HoldUnstored is Hold for a version that the agent has failed to store.
-func (m *Merge) HoldUnstored(err error) {
-	m.Hold(api.HeldRefused, cannotStore(err), "make room in the agent's data directory")
 }
 
 // Force ends the hold. Rules whose place is in doubt get the order of the file.
 func (m *Merge) Force() {
 	m.result = m.forcedResult()
-	m.File.Held = nil
-	m.File.HeldHasNewKeys = false
+	m.File.endHold()
 }
 
 func (m *Merge) forcedResult() filemerge.Result {

@@ -4,8 +4,10 @@ package adoptedfile
 // must not change.
 
 import (
+	"cmp"
 	"slices"
 
+	"postraft/fsm/packed"
 	"postraft/ops/adopt/filemerge"
 	"postraft/ops/api"
 	"postraft/ops/host/fsutil"
@@ -25,7 +27,7 @@ type Original struct {
 	// Permissions are those that the text and its indexed file had at the last check that found them. They may be zero.
 	Permissions TablePermissions `json:"permissions,omitzero"`
 
-	// HasBase is false until Digest is that of a whole version; see inherited.go.
+	// HasBase is false for a file in the old format, until that has been upgraded.
 	HasBase bool `json:"has_base,omitempty"`
 
 	// BaseStamp is the stamp of the file that has the base. It is zero if the file must be read to find that out.
@@ -36,11 +38,9 @@ type Original struct {
 	Pending PendingWrite    `json:"pending,omitzero"`
 	Report  Report          `json:"report,omitzero"`
 
-	// Seen describes the version that the agent has examined last, whether it was merged or held.
-	Seen SeenVersion `json:"last_merge,omitzero"`
-
-	// WasReported is only set without HasBase. It says that the agent has warned of an edit which it had not merged.
-	WasReported bool `json:"edited,omitempty"`
+	// These are the remains of the old format; see oldformat.go.
+	LastSeen       SeenVersion `json:"last_merge,omitzero"`
+	HadEditWarning bool        `json:"edited,omitempty"`
 }
 
 // A PendingWrite is a version whose write to the cluster has begun. The zero value means that there is none.
@@ -49,31 +49,21 @@ type PendingWrite struct {
 	TableVersion uint64 `json:"table_version"` // before the write
 }
 
-// A SeenVersion identifies a version by its size and modification time. The previous release merges no version that it finds here, so a
-// downgrade changes no entry.
-type SeenVersion struct {
-	Stats  SeenStats `json:"stats"`
-	Digest string    `json:"digest"` // of the version with which the next one is compared
-}
+// setBase makes a version the base. oldText may be nil, and files is zero if it is not known which files have the version.
+func (o *Original) setBase(version, oldText *packed.Table, files Files) {
+	o.HasBase = true
+	o.HadEditWarning = false
+	o.Pending = PendingWrite{}
+	o.Digest = version.Digest().String()
+	o.TextDigest = cmp.Or(oldText, version).Digest().String()
+	o.Trail = o.Trail.With(o.Digest)
+	o.BaseStamp = files.VersionStamp
+	o.markSeen(files)
 
-// SeenStats are the stats of both files of a table.
-type SeenStats struct {
-	Text     fsutil.Stat `json:"text"`
-	Database fsutil.Stat `json:"database,omitzero"`
-}
-
-// A Report is what the merges of a file have to tell the operator.
-type Report struct {
-	Last    *api.LastMerge  `json:"last,omitempty"`
-	LeftOut api.LeftOutKeys `json:"left_out,omitzero"`
-
-	// Bounces are the problems of merged edits that make mail bounce, until they are corrected or have been shown.
-	Bounces api.Problems `json:"bounces,omitempty"`
-}
-
-// IsTextTable reports whether Postfix has read the text itself, as it does for the type cidr.
-func (o Original) IsTextTable() bool {
-	return o.IndexedAs == "" && o.Database == ""
+	// The indexed file of the previous type is now a leftover.
+	if indexType := files.Indexed.Type; indexType != "" && indexType != o.Index.Type {
+		o.Index = IndexChoice{Type: indexType, Since: files.VersionStamp.Modified}
+	}
 }
 
 // hasOldText reports whether some key of the text has differed from the indexed file since the migration.
@@ -83,5 +73,5 @@ func (o Original) hasOldText() bool {
 
 // needsVersion reports whether the store must keep the entries with a digest.
 func (o Original) needsVersion(digest string) bool {
-	return slices.Contains([]string{o.Digest, o.TextDigest, o.Pending.Digest, o.Seen.Digest}, digest)
+	return slices.Contains([]string{o.Digest, o.TextDigest, o.Pending.Digest, o.LastSeen.Digest}, digest)
 }

@@ -40,7 +40,7 @@ func (s Store) HasOwnWrite(table string) bool {
 // isOwnWrite reports whether the marker of a file was created between its base and its present version.
 func (s Store) isOwnWrite(o Original, files Files) bool {
 	marker, err := fsutil.StatOf(s.path(markerName(o.Table)))
-	return err == nil && o.BaseStamp.Changed < marker.Modified && marker.Modified <= files.Version.Changed
+	return err == nil && o.BaseStamp.Changed < marker.Modified && marker.Modified <= files.VersionStamp.Changed
 }
 
 // forgetOwnWrite removes the marker when a file gets a base in another way.

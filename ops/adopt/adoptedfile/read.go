@@ -50,12 +50,12 @@ type Reader struct {
 // a small edit of a large indexed file needs little more.
 func (r Reader) ReadVersion(ctx context.Context, o Original, files Files, base *packed.Table) (*packed.Table, error) {
 	// postmap(1) would report this error too, but it sleeps for a second after each.
-	if err := CheckReadable(files.Path); err != nil {
+	if err := CheckReadable(files.VersionPath); err != nil {
 		return nil, err
 	}
 	var version *packed.Table
 	var err error
-	if o.IsTextTable() {
+	if o.Layout() == TextOnly {
 		version, err = r.readText(o.AdoptedFile)
 	} else {
 		version, err = r.readIndexed(ctx, o, files, cmp.Or(base, new(packed.Table)))

@@ -53,7 +53,7 @@ func (r Reader) readIndexed(ctx context.Context, o Original, files Files, base *
 
 	name := files.Indexed
 	if dict.DatabaseSuffix(name.Type) == ".db" {
-		name.Type = dbfile.TypeOfDB(files.Path)
+		name.Type = dbfile.TypeOfDB(files.VersionPath)
 	}
 	if err := dbfile.Scan(ctx, r.ConfigDir, name, scan.visit); err != nil {
 		return nil, err

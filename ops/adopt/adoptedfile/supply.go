@@ -19,5 +19,5 @@ func (s Store) Supply(ctx context.Context, reader Reader, o Original) (api.Suppl
 	if err := s.keepVersion(o.Table, version); err != nil {
 		return api.SuppliedVersion{}, err
 	}
-	return api.SuppliedVersion{Digest: version.Digest().String(), Changed: files.Version.Changed}, nil
+	return api.SuppliedVersion{Digest: version.Digest().String(), Changed: files.VersionStamp.Changed}, nil
 }

@@ -39,10 +39,8 @@ type TrackedFile struct {
 	Status   // what its last examination has found
 
 	isMigrated bool // the record of a migrated Postfix instance names the file
-
-	// These spare a retry from reading the files again. They are kept only while something waits.
-	lastRead versionCache
-	lastText textCache
+	wasUnbuilt bool // the previous examination has set Status.Unbuilt
+	cache      readCache
 }
 
 // OpenTracker returns a tracker with the files that the store has. After an error, the tracker is usable but empty.
@@ -57,7 +55,7 @@ func OpenTracker(store Store, findTable func(name string) *fsm.Table) (*Tracker,
 	tracker.lastSaved, _ = json.Marshal(originals) // They have just been decoded.
 	for _, original := range originals {
 		if !original.HasBase {
-			original.inheritWithoutReading(store)
+			original.upgradeAtStart(store)
 		}
 		tracker.Files[original.Table] = &TrackedFile{Original: original}
 	}
@@ -90,10 +88,10 @@ func (t *Tracker) Track(file api.AdoptedFile) error {
 		t.store.keepVersion(file.Table, table.Permanent()) // The next step notices a failure.
 	}
 	files, _ := tracked.Locate() // Without files, the stamp is zero.
-	hasChangedSinceRead := !readAt.IsZero() && files.Version.Changed >= readAt.UnixNano()
+	hasChangedSinceRead := !readAt.IsZero() && files.VersionStamp.Changed >= readAt.UnixNano()
 	needsRead := hasChangedSinceRead || !t.store.hasVersion(file.Table, file.Digest)
-	if !needsRead || CheckReadable(files.Path) != nil {
-		tracked.BaseStamp = files.Version
+	if !needsRead || CheckReadable(files.VersionPath) != nil {
+		tracked.BaseStamp = files.VersionStamp
 	}
 	tracked.markSeen(files)
 	return err
@@ -119,8 +117,8 @@ func (t *Tracker) SetOriginal(raftTable string, original dict.Name) {
 		file.IndexedAs = original.String()
 		file.HasBase = false
 		file.BaseStamp = fsutil.Stamp{}
-		file.Seen = SeenVersion{}
-		file.inheritWithoutReading(t.store)
+		file.LastSeen = SeenVersion{}
+		file.upgradeAtStart(t.store)
 	}
 }
 
@@ -132,7 +130,7 @@ func (t *Tracker) SetUnnamedOriginal(raftTable string) {
 		return
 	}
 	hasIndexedFile := dbfile.FindFile("hash:"+file.Path) != "" // This name finds one of any usual type.
-	if !file.IsTextTable() || !hasIndexedFile {
+	if file.Layout() != TextOnly || !hasIndexedFile {
 		file.isMigrated = true
 	}
 }
@@ -150,7 +148,7 @@ func (t *Tracker) Discover(tableName string, postfixTable dict.Name) {
 	}
 	original := Original{AdoptedFile: file}
 	original.Stat, _ = fsutil.StatOf(file.Path) // It has just been opened.
-	original.inheritWithoutReading(t.store)
+	original.upgradeAtStart(t.store)
 	t.Files[tableName] = &TrackedFile{Original: original}
 }
 

@@ -1,105 +1,90 @@
 package adoptedfile
 
-// The text of an indexed file gives no values: as with plain Postfix, an edit has no effect until somebody runs postmap(1). This file
-// notices that they have forgotten that.
+// Plain Postfix ignores an edit of /etc/postfix/virtual until postmap(1) has built virtual.db from it, and so does the agent. This file
+// notices a text that is "unbuilt" because somebody has forgotten postmap, so that the status can say so.
 //
-// Some scripts look for their tables in main.cf, and so build nothing after the migration. A new address in such a text must not be
-// rejected, so it makes the table stale.
+// Some scripts look for their tables in main.cf, and so build nothing after the migration. A new address in an unbuilt text must therefore
+// not be rejected, and makes the table stale.
 
 import (
-	"fmt"
+	"slices"
 
 	"postraft/dict"
 	"postraft/dict/tablefile"
 	"postraft/fsm/packed"
 	"postraft/ops/adopt/filemerge"
 	"postraft/ops/api"
-	"postraft/ops/host/fsutil"
 )
 
-// A textCache has the entries of one version of a text.
-type textCache struct {
-	stamp   fsutil.Stamp
-	entries *packed.Table // nil if they cannot be read
-
-	// wasUnbuilt keeps the warning if "postmap -i" makes the indexed file the newer one.
-	wasUnbuilt bool
+// findUnbuiltChanges sets Status.Unbuilt if running postmap would change the table.
+func (e *examination) findUnbuiltChanges() {
+	f := e.file
+	if e.mayBeUnbuilt() {
+		f.Unbuilt, f.UnbuiltHasNewKeys = e.compareTextWithIndexed()
+	}
+	f.wasUnbuilt = f.Unbuilt != nil
 }
 
-// examineText sets Status.Unbuilt. It reads the text only if that is newer than the indexed file.
-func (t *Tracker) examineText(f *TrackedFile, request Request, files Files) {
-	if f.IndexedAs == "" || f.Held != nil && f.Held.Digest == "" {
-		return
+// mayBeUnbuilt reports whether the text is worth reading. After an ordinary edit it is older than its indexed file, and is not.
+func (e *examination) mayBeUnbuilt() bool {
+	f := e.file
+	text := e.files.TextStamp
+	indexed := e.files.VersionStamp
+	isIndexedUnreadable := f.Held != nil && f.Held.Digest == "" // That has its own warning.
+	isUntouchedSinceMigration := text.Stat == f.Stat            // The migration has already reported how the text differs.
+	if f.Layout() != TextAndIndexed || isIndexedUnreadable || isUntouchedSinceMigration {
+		return false
 	}
-	isWrittenLater := files.Text.Modified > files.Version.Modified
-	isCopiedLater := files.Text.Changed > files.Version.Changed // rsync keeps the modification time.
-	mayBeUnbuilt := files.Text.Stat != f.Stat && (isWrittenLater || isCopiedLater || f.lastText.wasUnbuilt)
-	if mayBeUnbuilt {
-		f.compareText(request, files, t.store.OldText(f.Original), t.presentVersion(f, request, files))
-	}
-	f.lastText.wasUnbuilt = f.Unbuilt != nil
+	isEditedLater := text.Modified > indexed.Modified
+	isCopiedLater := text.Changed > indexed.Changed // rsync keeps the modification time.
+
+	// "postmap -i" makes the indexed file the newer one, and must not end the warning.
+	return isEditedLater || isCopiedLater || f.wasUnbuilt
 }
 
-// presentVersion returns the entries of the indexed file, or nil if they are unknown.
-func (t *Tracker) presentVersion(f *TrackedFile, request Request, files Files) *packed.Table {
-	if f.lastRead.stamp == files.Version {
-		return f.lastRead.version
-	}
-	return t.baseOf(f, request.Table)
-}
-
-// compareText sets Status.Unbuilt if postmap would change the table.
-func (f *TrackedFile) compareText(request Request, files Files, oldText, version *packed.Table) {
-	text := f.readText(request.Reader, files)
-	if text == nil || version == nil {
-		if files.Text.Modified > files.Version.Modified {
-			f.Unbuilt = &api.UnbuiltText{Command: f.buildCommand(files)}
+// compareTextWithIndexed returns what running postmap would do to the table, or nil if that is nothing. hasNewKeys reports whether the text
+// has a key that both the indexed file and the table lack.
+func (e *examination) compareTextWithIndexed() (unbuilt *api.UnbuiltText, hasNewKeys bool) {
+	text := e.readText()
+	indexed := e.indexedEntries()
+	if text == nil || indexed == nil {
+		if e.files.TextStamp.Modified > e.files.VersionStamp.Modified {
+			return &api.UnbuiltText{Command: e.buildCommand()}, false // Only the times suggest an edit.
 		}
-		return
+		return nil, false
 	}
-	table := request.Table.Permanent()
+
+	table := e.request.Table
 	afterPostmap := filemerge.Merge(filemerge.Input{
-		TableType: request.Table.Type,
-		HasLists:  request.HasLists,
-		Base:      version,
+		TableType: table.Type,
+		HasLists:  e.request.HasLists,
+		Base:      indexed,
 		Version:   text,
-		Table:     table,
-		OldText:   oldText,
+		Table:     table.Permanent(),
+		OldText:   e.tracker.store.OldText(e.file.Original),
 	})
-	changes := filemerge.Compare(request.Table.Type, table, afterPostmap.Entries)
+	changes := filemerge.Compare(table.Type, table.Permanent(), afterPostmap.Entries)
 	if changes.IsEmpty() {
-		return
+		return nil, false
 	}
-	f.Unbuilt = &api.UnbuiltText{KeyChanges: changes.Abridged(), Command: f.buildCommand(files)}
-	for _, key := range changes.Added {
-		if !filemerge.ValueOf(version, key).Exists {
-			f.UnbuiltHasNewKeys = true
-		}
-	}
+	hasNewKeys = slices.ContainsFunc(changes.Added, func(key string) bool { return !filemerge.ValueOf(indexed, key).Exists })
+	return &api.UnbuiltText{KeyChanges: changes.Abridged(), Command: e.buildCommand()}, hasNewKeys
 }
 
-// readText returns the entries of the text, or nil if there is none or it cannot be read.
-func (f *TrackedFile) readText(reader Reader, files Files) *packed.Table {
-	if f.lastText.stamp != files.Text {
-		f.lastText.stamp = files.Text
-		f.lastText.entries, _ = reader.readText(f.AdoptedFile)
+// indexedEntries returns the entries of the indexed file, or nil if they are unknown. They are the base, unless this examination has read
+// a new version.
+func (e *examination) indexedEntries() *packed.Table {
+	if read := e.file.cache.version; read.stamp == e.files.VersionStamp {
+		return read.entries
 	}
-	return f.lastText.entries
+	return e.base()
 }
 
 // buildCommand returns the command that builds the indexed file from the text.
-func (f *TrackedFile) buildCommand(files Files) string {
+func (e *examination) buildCommand() string {
 	program := "postmap"
-	if f.Type == dict.TypeAliases {
+	if e.file.Type == dict.TypeAliases {
 		program = "postalias"
 	}
-	return program + " " + tablefile.ShellQuote(files.Indexed.String())
-}
-
-// remedyByPostmap returns the advice to build the indexed file again, or "" if there is no text to build it from.
-func (f *TrackedFile) remedyByPostmap(files Files) string {
-	if f.IndexedAs == "" {
-		return ""
-	}
-	return fmt.Sprintf(`make the text right, and run "%s"`, f.buildCommand(files))
+	return program + " " + tablefile.ShellQuote(e.files.Indexed.String())
 }

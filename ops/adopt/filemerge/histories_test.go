@@ -201,8 +201,8 @@ func (s *site) examine(r *relay) {
 		ReadHistory: func([]string) History { return s.historyFor(r) },
 	})
 	merged := unpack(result.Entries)
-	around := Surroundings{ReadText: r.text.packed, Awaited: AwaitedRelays(r.base.digest(), r.indexed.digest(), r.trail, trails)}
-	if !maps.Equal(merged, s.table) && result.Hold(around) != "" {
+	evidence := Evidence{ReadText: r.text.packed, AwaitedRelays: AwaitedRelays(r.base.digest(), r.indexed.digest(), r.trail, trails)}
+	if !maps.Equal(merged, s.table) && result.Hold(evidence) != "" {
 		r.isHeld = true
 		return
 	}
@@ -285,9 +285,9 @@ func (s *site) step() {
 				r.indexed[key] = s.randomList()
 			}
 		},
-		"put":      func() { s.write(Anything, nil, entries{key: s.randomList()}) },
-		"delete":   func() { s.write(Anything, nil, entries{key: ""}) },
-		"undo":     func() { s.write(Anything, nil, s.lastUndo) },
+		"put":      func() { s.write(Person, nil, entries{key: s.randomList()}) },
+		"delete":   func() { s.write(Person, nil, entries{key: ""}) },
+		"undo":     func() { s.write(Person, nil, s.lastUndo) },
 		"apply":    func() { s.write(Import, nil, entries{key: r.text[key]}) },
 		"kill":     func() { r.isDown = !r.isDown },
 		"accident": func() { s.accident(r) },

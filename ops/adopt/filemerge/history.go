@@ -30,7 +30,7 @@ type Author int
 
 // The authors.
 const (
-	Anything  Author = iota // none of the following; for example a put, an undo or a restore
+	Person    Author = iota // a put, an undo or a restore, and whatever else is none of the following
 	OwnFile                 // the file of this relay
 	OtherFile               // the file of another relay
 	Import                  // an import, or "postraft apply"
@@ -41,8 +41,8 @@ func (a Author) IsFile() bool {
 	return a == OwnFile || a == OtherFile
 }
 
-// earlierDeployments returns the changes that an edit of a key may repeat. Those before the last edit by this relay's own file do not
-// count, because that file was already past them.
+// earlierDeployments returns the changes that a late edit of a key could repeat. It returns none if the newest change is from a file. It
+// stops at the last change by this relay's own file: an edit that follows another one of the same file is new.
 func (h History) earlierDeployments(key string) []Change {
 	changes := h[key]
 	if len(changes) == 0 || changes[len(changes)-1].Author.IsFile() {
@@ -53,15 +53,16 @@ func (h History) earlierDeployments(key string) []Change {
 		if change.Author == OwnFile {
 			break
 		}
-		if change.Author != Anything {
+		if change.Author != Person {
 			deployments = append(deployments, change)
 		}
 	}
 	return deployments
 }
 
-// withoutLateParts returns the value that an edit gives its key, if whatever it repeats of an earlier deployment is left out.
-func (h History) withoutLateParts(in Input, e edit) Value {
+// valueUnlessLate returns the value that an edit gives its key. That is the table's own value if the edit is late. The edit of a list can
+// be late for some of its members only.
+func (h History) valueUnlessLate(in Input, e edit) Value {
 	deployments := h.earlierDeployments(e.key)
 	if len(deployments) == 0 {
 		return in.mergedValue(e)
@@ -75,7 +76,8 @@ func (h History) withoutLateParts(in Input, e edit) Value {
 		return e.after
 	}
 
-	// A deployment may have changed a list that had further members, so only its additions and removals are compared.
+	// The table may have had other members than the file, so only the additions and removals are compared. For example, mx1 has added bob,
+	// and a person has removed him again. If the file of mx2 now adds bob and eve, only eve is added.
 	for _, deployment := range deployments {
 		before := membersOf(deployment.Before)
 		after := membersOf(deployment.After)

@@ -1,14 +1,13 @@
 package filemerge
 
-// Some versions are accidents, and a merge would spread them to all relays. This file recognizes those that the entries alone reveal:
+// Some versions are accidents, and a merge would spread them to all relays. This file recognizes three kinds, which are held:
 //
-//	the version                                      as after
-//	has lost more than half of its keys              a package has installed its default file, or a job has failed
-//	has lost keys that its text still has            postmap(1) was killed, or has run out of disk space
-//	is an earlier one, and only on this relay        this relay was restored from a backup
+//   - The version has lost more than half of its keys. A package has installed its default file, or a job has failed.
+//   - The indexed file has lost keys that the text still has. postmap(1) was killed, or has run out of disk space.
+//   - The file has returned to an earlier version, but only on this relay. The relay was restored from a backup.
 //
-// One lost key is always an ordinary edit, even in a file of one line. Only keys that the table still has count as lost, so a large deletion
-// that an operator has forced on one relay passes on the others.
+// One lost key is always an ordinary edit, even in a file of one line. A key that the table no longer has does not count as lost. So an
+// operator forces a large deletion on one relay, and the other relays then have nothing to hold.
 
 import (
 	"maps"
@@ -49,25 +48,25 @@ func lossOfRules(baseSize int, edits []edit) loss {
 	return loss{count: count, baseSize: baseSize}
 }
 
-// Surroundings are the facts about a version that its merge does not show.
-type Surroundings struct {
+// Evidence has the facts about a version that its merge does not show.
+type Evidence struct {
 	// ReadText returns the entries of the text, or nil if there is none or it cannot be read. It is called at most once.
 	ReadText func() *packed.Table
 
-	// Awaited is the result of AwaitedRelays.
-	Awaited []string
+	// AwaitedRelays is the result of the function of that name.
+	AwaitedRelays []string
 }
 
 // Hold returns the reason for which the result must not be written, or "" if there is none.
-func (r Result) Hold(around Surroundings) api.HoldReason {
+func (r Result) Hold(evidence Evidence) api.HoldReason {
 	switch {
 	case len(r.Unordered) > 0:
 		return api.HeldUnordered
 	case r.LosesMost():
 		return api.HeldLostMost
-	case len(r.loss.keys) >= 2 && !lacksAll(around.ReadText(), r.loss.keys):
+	case len(r.loss.keys) >= 2 && !lacksAll(evidence.ReadText(), r.loss.keys):
 		return api.HeldTextHasKeys
-	case len(around.Awaited) > 0:
+	case len(evidence.AwaitedRelays) > 0:
 		return api.HeldRevert
 	default:
 		return ""
@@ -92,7 +91,8 @@ func lacksAll(text *packed.Table, keys []string) bool {
 	return !slices.ContainsFunc(keys, func(key string) bool { return ValueOf(text, key).Exists })
 }
 
-// A Trail lists the last versions that the file of one relay has had, oldest first. Each appears once, as the start of its digest.
+// A Trail lists the last versions that the file of one relay has had, oldest first. Each appears once, as the start of its digest. For
+// example, the trail "A B" becomes "B A" when the file is reverted.
 type Trail []string
 
 const (

@@ -3,8 +3,13 @@ package filemerge
 // This file writes each edit of a version into the table. Two kinds of edits are left out:
 //
 //   - A late deployment; see history.go.
-//   - An edit that only repeats the old text. Suppose that somebody added bob@ with "postmap -i" years before the migration, so that only
-//     virtual.db had him. The next postmap would delete him on all relays, although nobody has edited his line.
+//   - An edit that only repeats the old text, which is the text as it was at the migration. Suppose that somebody added bob@ with
+//     "postmap -i" years ago, so that only virtual.db has him. The next postmap would delete him on all relays, although nobody has
+//     edited his line. Only the first edit of such a key is in doubt:
+//
+//	after            base      old text   table
+//	the migration    ann bob   ann        ann bob
+//	postmap          ann       -          ann bob    the deletion of bob is left out, and the old text is no longer needed
 
 import (
 	"postraft/dict"
@@ -22,8 +27,7 @@ type Input struct {
 	Version *packed.Table
 	Table   *packed.Table // the permanent entries of the raft table
 
-	// OldText equals Base, except for the keys in which the text differed from the indexed file at the migration, and that have had no edit
-	// since. For those it has what the text had. It is nil if there is no such key.
+	// OldText is the text of the migration, with all edits since. It is nil if it equals Base, as it usually does.
 	OldText *packed.Table
 
 	// ReadHistory returns the past changes of some keys of the table. It may be nil.
@@ -68,7 +72,7 @@ func Merge(in Input) Result {
 	table := in.Table.Edit()
 	for _, e := range edits {
 		wanted := in.mergedValue(e)
-		written := history.withoutLateParts(in, e)
+		written := history.valueUnlessLate(in, e)
 		reason := api.LeftOutLate
 		if in.repeatsOldText(e) {
 			written = e.inTable

@@ -84,11 +84,11 @@ func TestMerge_Keys(t *testing.T) {
 		"old text has one more": {base: "", version: "k=o", table: "", oldText: "k=o", want: "k=o"},
 
 		"late": {
-			version: "k=a", history: []Change{changed(OtherFile, "", "a"), changed(Anything, "a", "")},
+			version: "k=a", history: []Change{changed(OtherFile, "", "a"), changed(Person, "a", "")},
 			wantLeftOut: "k=a (late_deployment)",
 		},
 		"late deletion, after an import": {
-			base: "k=a", table: "k=b", history: []Change{changed(Import, "a", ""), changed(Anything, "", "b")},
+			base: "k=a", table: "k=b", history: []Change{changed(Import, "a", ""), changed(Person, "", "b")},
 			want: "k=b", wantLeftOut: "k= (late_deployment)",
 		},
 		"taken back by a file": {
@@ -96,31 +96,31 @@ func TestMerge_Keys(t *testing.T) {
 			want: "k=a",
 		},
 		"put before, and deleted": {
-			version: "k=a", history: []Change{changed(Anything, "", "a"), changed(Anything, "a", "")},
+			version: "k=a", history: []Change{changed(Person, "", "a"), changed(Person, "a", "")},
 			want: "k=a",
 		},
 		"another value than deployed": {
-			version: "k=b", history: []Change{changed(OtherFile, "", "a"), changed(Anything, "a", "")},
+			version: "k=b", history: []Change{changed(OtherFile, "", "a"), changed(Person, "a", "")},
 			want: "k=b",
 		},
 		"own file is past it": {
 			base: "k=b", version: "k=a", table: "k=c",
-			history: []Change{changed(OtherFile, "", "a"), changed(OwnFile, "a", "b"), changed(Anything, "b", "c")},
+			history: []Change{changed(OtherFile, "", "a"), changed(OwnFile, "a", "b"), changed(Person, "b", "c")},
 			want:    "k=a",
 		},
 		"late member, and a new one": {
 			base: "k=a", version: "k=a, b, n", table: "k=a, c",
-			history: []Change{changed(OtherFile, "a, c", "a, c, b"), changed(Anything, "a, c, b", "a, c")},
+			history: []Change{changed(OtherFile, "a, c", "a, c, b"), changed(Person, "a, c, b", "a, c")},
 			want:    "k=a, c, n", wantLeftOut: "k=a, c, b, n (late_deployment)",
 		},
 		"late removal of a member": {
 			base: "k=a, b", version: "k=a", table: "k=a, b",
-			history: []Change{changed(OtherFile, "a, b", "a"), changed(Anything, "a", "a, b")},
+			history: []Change{changed(OtherFile, "a, b", "a"), changed(Person, "a", "a, b")},
 			want:    "k=a, b", wantLeftOut: "k=a (late_deployment)",
 		},
 		"late member of a deleted list": {
 			base: "k=a", version: "k=a, b",
-			history:     []Change{changed(OtherFile, "a", "a, b"), changed(Anything, "a, b", "")},
+			history:     []Change{changed(OtherFile, "a", "a, b"), changed(Person, "a, b", "")},
 			wantLeftOut: "k=a, b (late_deployment)",
 		},
 	} {
@@ -188,7 +188,7 @@ func TestMerge_Rules(t *testing.T) {
 		"moved":            {base: "/j/ OK; /k/ HOLD", version: "/k/ HOLD; /j/ OK", table: "/j/ OK; /k/ HOLD", want: "/k/ HOLD; /j/ OK"},
 		"late": {
 			base: "/j/ OK", version: "/j/ HOLD; /k/ OK", table: "/j/ OK",
-			history: []Change{changed(OtherFile, "", "OK"), changed(Anything, "OK", "")},
+			history: []Change{changed(OtherFile, "", "OK"), changed(Person, "OK", "")},
 			want:    "/j/ HOLD", wantLeftOut: "/k/=OK (late_deployment)",
 		},
 	} {
@@ -206,7 +206,7 @@ func TestMerge_Rules(t *testing.T) {
 		if got := leftOutKeys(result); got != test.wantLeftOut {
 			t.Errorf("%s: left out %q, want %q", name, got, test.wantLeftOut)
 		}
-		if reason := result.Hold(Surroundings{}); reason != "" {
+		if reason := result.Hold(Evidence{}); reason != "" {
 			t.Errorf("%s: held as %s", name, reason)
 		}
 	}
@@ -221,7 +221,7 @@ func TestMerge_UnorderedRules(t *testing.T) {
 		Table:     rules("# theirs; /new/ HOLD; /a/ OK; /b/ REJECT; /gone/ OK"),
 	}
 	result := Merge(in)
-	if reason := result.Hold(Surroundings{}); reason != api.HeldUnordered || result.Entries != in.Table {
+	if reason := result.Hold(Evidence{}); reason != api.HeldUnordered || result.Entries != in.Table {
 		t.Errorf("held as %q, with the table %q", reason, formatRules(result.Entries))
 	}
 	const want = "if /x/; /a/ OK; endif; /b/ REJECT; /new/ HOLD"
@@ -249,8 +249,8 @@ func TestResult_Hold(t *testing.T) {
 		"revert":              {base: "a=1", version: "a=2", table: "a=1", awaited: []string{"mx2"}, want: api.HeldRevert},
 	} {
 		result := Merge(Input{TableType: dict.TypeHash, Base: pairs(test.base), Version: pairs(test.version), Table: pairs(test.table)})
-		around := Surroundings{ReadText: func() *packed.Table { return test.text }, Awaited: test.awaited}
-		if got := result.Hold(around); got != test.want {
+		evidence := Evidence{ReadText: func() *packed.Table { return test.text }, AwaitedRelays: test.awaited}
+		if got := result.Hold(evidence); got != test.want {
 			t.Errorf("%s: held as %q, want %q", name, got, test.want)
 		}
 	}
@@ -258,7 +258,7 @@ func TestResult_Hold(t *testing.T) {
 	three := rules("/a/ OK; /b/ OK; /c/ OK")
 	for version, want := range map[string]api.HoldReason{"/a/ OK": api.HeldLostMost, "/a/ OK; /x/ OK": ""} {
 		result := Merge(Input{TableType: "regexp", Base: three, Version: rules(version), Table: three})
-		if got := result.Hold(Surroundings{}); got != want {
+		if got := result.Hold(Evidence{}); got != want {
 			t.Errorf("the rules %q are held as %q, want %q", version, got, want)
 		}
 	}

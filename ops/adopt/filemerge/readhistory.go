@@ -51,7 +51,7 @@ func (l TableLog) authorOf(record fsm.Record) Author {
 	case record.Way == fsm.WayImport, record.Way == fsm.WayMerge, record.Way == fsm.WayApply:
 		return Import
 	default:
-		return Anything
+		return Person
 	}
 }
 

@@ -9,38 +9,20 @@ package filemerge
 
 import (
 	"bytes"
+	"slices"
 
 	"postraft/ops/api"
 	"postraft/ops/tables/threeway"
 )
 
 func mergeRules(in Input) Result {
-	baseRules := KeysOf(in.TableType, in.Base)
-	edits := editsOf(baseRules, KeysOf(in.TableType, in.Version), KeysOf(in.TableType, in.Table))
-	result := Result{loss: lossOfRules(baseRules.Len(), edits)}
-
-	in.HasLists = false // A rule is merged whole, even in a table of aliases.
-	history := in.historyOf(edits)
-	var latePatterns []string
-	for _, e := range edits {
-		if history.withoutLateParts(in, e) != e.after {
-			latePatterns = append(latePatterns, e.key)
-			result.LeftOut = append(result.LeftOut, LeftOut{Key: e.key, Value: e.after, Reason: api.LeftOutLate})
-		}
-	}
-
-	base := textOf(in.Base)
-	table := textOf(in.Table)
-	version := textOf(in.Version)
-	if len(latePatterns) > 0 {
-		version = threeway.WithRulesFrom(in.TableType, version, base, latePatterns)
-	}
-	merged := threeway.NewRules(in.TableType, base, table, version).Merge()
+	texts, result := prepareRules(in)
+	merged := texts.merge()
 	if len(merged.Conflicts) > 0 {
-		// With the table's rules in the base, only the file has changed them. A conflict that remains is one of order.
-		base = threeway.WithRulesFrom(in.TableType, base, table, merged.Conflicts)
-		merged = threeway.NewRules(in.TableType, base, table, version).Merge()
+		merged = texts.withFileWinning(merged.Conflicts).merge()
 	}
+
+	// The file has won every conflict about a result, so one that remains is about the order.
 	if len(merged.Conflicts) > 0 {
 		result.Entries = in.Table
 		result.Unordered = merged.Conflicts
@@ -50,35 +32,91 @@ func mergeRules(in Input) Result {
 	return result
 }
 
+// ruleTexts are the three sides of a merge of rules.
+type ruleTexts struct {
+	tableType string
+	base      []byte
+	table     []byte
+	version   []byte
+}
+
+// prepareRules returns the texts to merge, and the result without its entries. The version has no late edits.
+func prepareRules(in Input) (ruleTexts, Result) {
+	baseRules := KeysOf(in.TableType, in.Base)
+	edits := editsOf(baseRules, KeysOf(in.TableType, in.Version), KeysOf(in.TableType, in.Table))
+	result := Result{loss: lossOfRules(baseRules.Len(), edits)}
+
+	in.HasLists = false // A rule is merged whole, even in a table of aliases.
+	history := in.historyOf(edits)
+	var latePatterns []string
+	for _, e := range edits {
+		if history.valueUnlessLate(in, e) != e.after {
+			latePatterns = append(latePatterns, e.key)
+			result.LeftOut = append(result.LeftOut, LeftOut{Key: e.key, Value: e.after, Reason: api.LeftOutLate})
+		}
+	}
+	texts := ruleTexts{tableType: in.TableType, base: textOf(in.Base), table: textOf(in.Table), version: textOf(in.Version)}
+	return texts.withoutEditsOf(latePatterns), result
+}
+
+func (t ruleTexts) merge() threeway.Merge {
+	return threeway.NewRules(t.tableType, t.base, t.table, t.version).Merge()
+}
+
+// withoutEditsOf returns the texts in which the file has not edited some rules.
+func (t ruleTexts) withoutEditsOf(patterns []string) ruleTexts {
+	if len(patterns) > 0 {
+		t.version = threeway.WithRulesFrom(t.tableType, t.version, t.base, patterns)
+	}
+	return t
+}
+
+// withFileWinning returns the texts in which the table has not changed some rules, so that the file's edits of them cause no conflict.
+func (t ruleTexts) withFileWinning(patterns []string) ruleTexts {
+	t.base = threeway.WithRulesFrom(t.tableType, t.base, t.table, patterns)
+	return t
+}
+
 // MergeInFileOrder is Merge for a person who has decided that the order of the file's rules is right. If the order is in doubt, the table
-// gets the file's lines, followed by the rules that only the table has and that the file has not deleted.
+// gets the file's rules first, and then those that only the table has.
 func MergeInFileOrder(in Input) Result {
 	result := Merge(in)
 	if len(result.Unordered) == 0 {
 		return result
 	}
-	base := KeysOf(in.TableType, in.Base)
-	version := KeysOf(in.TableType, in.Version)
+	texts, result := prepareRules(in)
+	text := append(texts.fileWithChangesOfTable(), texts.rulesOnlyInTable()...)
+	result.Entries = linesOf(text)
+	return result
+}
 
-	// The table keeps its changes of the rules that the file has not edited.
+// fileWithChangesOfTable returns the file, in which each rule that it has not edited is as in the table.
+func (t ruleTexts) fileWithChangesOfTable() []byte {
+	inVersion := KeysOf(t.tableType, linesOf(t.version))
 	var unedited []string
-	for _, key := range Compare(in.TableType, in.Base, in.Table).Keys() {
-		if ValueOf(base, key).Exists && ValueOf(base, key) == ValueOf(version, key) {
-			unedited = append(unedited, key)
+	for pattern, result := range KeysOf(t.tableType, linesOf(t.base)).All() {
+		if ValueOf(inVersion, string(pattern)) == valueFromBytes(result) {
+			unedited = append(unedited, string(pattern))
 		}
 	}
-	table := textOf(in.Table)
-	text := threeway.WithRulesFrom(in.TableType, textOf(in.Version), table, unedited)
 
-	var inFile []string
-	for key := range KeysOf(in.TableType, in.Table).All() {
-		if ValueOf(base, string(key)).Exists || ValueOf(version, string(key)).Exists {
-			inFile = append(inFile, string(key))
+	// A rule that the file has put under another IF would be lost, so only the rules that the table has changed are taken from it.
+	changed := threeway.DiffRules(t.tableType, t.base, t.table)
+	changedByTable := slices.Concat(changed.Changed, changed.Deleted)
+	taken := slices.DeleteFunc(unedited, func(pattern string) bool { return !slices.Contains(changedByTable, pattern) })
+	return threeway.WithRulesFrom(t.tableType, t.version, t.table, taken)
+}
+
+// rulesOnlyInTable returns the rules that others have added to the table, and that the file lacks.
+func (t ruleTexts) rulesOnlyInTable() []byte {
+	var known []string
+	for _, text := range [][]byte{t.base, t.version} {
+		for pattern := range KeysOf(t.tableType, linesOf(text)).All() {
+			known = append(known, string(pattern))
 		}
 	}
-	onlyInTable := threeway.WithRulesFrom(in.TableType, table, nil, inFile)
-	text = append(text, withoutComments(onlyInTable)...)
-	return Result{Entries: linesOf(text), loss: result.loss}
+	var noRules []byte
+	return withoutComments(threeway.WithRulesFrom(t.tableType, t.table, noRules, known))
 }
 
 // withoutComments returns the other lines of a text. The file has its own comments.

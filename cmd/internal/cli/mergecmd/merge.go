@@ -95,13 +95,13 @@ func (c *mergeCommand) action() api.MergeAction {
 	case c.discard:
 		return api.MergeDiscard
 	default:
-		return api.MergeNothing
+		return api.NoDecision
 	}
 }
 
 // isUnresolved reports whether a file still needs a decision, or has not got the one that the operator has made.
 func (c *mergeCommand) isUnresolved(file api.FileMerge) bool {
-	if c.action() == api.MergeNothing {
+	if c.action() == api.NoDecision {
 		return file.Held.NeedsDecision()
 	}
 	return file.Held != nil || file.NeedsRoot

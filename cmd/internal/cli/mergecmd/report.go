@@ -56,8 +56,8 @@ func (c *mergeCommand) printReport(ctx context.Context, files []api.FileMerge, s
 		c.PrintWrapped("This relay has no migrated files, so there is nothing to merge.")
 	}
 
-	wasHeld := func(file api.FileMerge) bool { return file.Outcome != api.MergeNothing || c.isUnresolved(file) }
-	if c.action() != api.MergeNothing && !slices.ContainsFunc(files, wasHeld) {
+	wasHeld := func(file api.FileMerge) bool { return file.Outcome != api.NoDecision || c.isUnresolved(file) }
+	if c.action() != api.NoDecision && !slices.ContainsFunc(files, wasHeld) {
 		c.PrintWrappedf("No version was held, so there was nothing to %s.", c.action())
 	}
 }

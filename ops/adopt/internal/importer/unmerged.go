@@ -96,8 +96,8 @@ func isUntouched(original adoptedfile.Original) bool {
 	if err != nil {
 		return errors.Is(err, fs.ErrNotExist)
 	}
-	mayNeedPostmap := original.IndexedAs != "" && files.Text.Stat != original.Stat
-	return files.Version == original.BaseStamp && !mayNeedPostmap
+	mayNeedPostmap := original.IndexedAs != "" && files.TextStamp.Stat != original.Stat
+	return files.VersionStamp == original.BaseStamp && !mayNeedPostmap
 }
 
 // planUnmerged adds what the agent has reported about a file to the plan. It fails if a held version prevents the run.

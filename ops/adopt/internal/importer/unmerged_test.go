@@ -69,7 +69,7 @@ func (r *editedRelay) reply(path string, body []byte) any {
 	}
 	r.requests = append(r.requests, request)
 	report := r.report
-	if request.Action != api.MergeNothing && !r.refuses && request.IfVersions["t"] == report.Held.Digest {
+	if request.Action != api.NoDecision && !r.refuses && request.IfVersions["t"] == report.Held.Digest {
 		report.Last = &api.LastMerge{Index: 7, KeyChanges: report.Held.KeyChanges, Warnings: []string{"take care"}}
 		report.Held = nil
 		report.Outcome = request.Action
@@ -101,7 +101,7 @@ func (r *editedRelay) actions() []api.MergeAction {
 	var actions []api.MergeAction
 	for _, request := range r.requests {
 		adopttest.WantEqual(r.t, "IsShown", request.IsShown, false)
-		if request.Action != api.MergeNothing {
+		if request.Action != api.NoDecision {
 			actions = append(actions, request.Action)
 		}
 	}
@@ -215,7 +215,7 @@ func TestFindOriginalEdits_Scope(t *testing.T) {
 	untouch := func(r *editedRelay) {
 		files, err := r.original.Locate()
 		adopttest.Must(t, err)
-		r.original.BaseStamp = files.Version
+		r.original.BaseStamp = files.VersionStamp
 	}
 	for name, test := range map[string]struct {
 		prepare      func(r *editedRelay)
@@ -253,8 +253,8 @@ func TestIsUntouched_EditedText(t *testing.T) {
 	original := adoptedfile.Original{AdoptedFile: api.AdoptedFile{Table: "t", Path: path, IndexedAs: "hash:" + path}}
 	files, err := original.Locate()
 	adopttest.Must(t, err)
-	original.Stat = files.Text.Stat
-	original.BaseStamp = files.Version
+	original.Stat = files.TextStamp.Stat
+	original.BaseStamp = files.VersionStamp
 	adopttest.WantEqual(t, "before the edit", isUntouched(original), true)
 	opstest.WriteOldFile(t, path, "ann 1\nbob 2\n", 0o644)
 	adopttest.WantEqual(t, "after the edit", isUntouched(original), false)
