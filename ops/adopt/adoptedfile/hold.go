@@ -43,7 +43,8 @@ func (e *examination) findHold(merge *Merge) *Hold {
 
 	// Whoever may write the file could otherwise change the table on all relays.
 	if err := e.tracker.CheckWriters(f.Path, e.files.VersionPath); err != nil {
-		remedy := "let only root write the file and its directory, or publish it with: postraft adopt --apply --watch " + f.Table
+		remedy := "let only root write the file and its directory (if another user must write it, merge this edit with --force, " +
+			"and then publish the file with adopt's option --watch " + f.Table + ")"
 		return &Hold{Reason: api.HeldOtherWriters, Cause: err.Error(), Remedy: remedy}
 	}
 	return e.findAccident(merge)
