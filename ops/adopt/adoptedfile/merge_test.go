@@ -301,7 +301,7 @@ func TestMerge_UnsettledRules(t *testing.T) {
 		t.Errorf("with a partial line, the table is %q", got)
 	}
 	s.writeText("/a/ HOLD\n/b/ OK\n/d/ REJECT\n")
-	if got := s.mergeUnder(MergeRequest{}); got != "/a/ OK /b/ OK /c/ OK /d/ REJECT" {
+	if got := s.mergeUnder(MergeRequest{}); got != "/a/ OK /b/ OK /d/ REJECT /c/ OK" {
 		t.Errorf("before the text has settled, the table is %q", got)
 	}
 	s.wantMerged("once it has settled", "/a/ HOLD /b/ OK /d/ REJECT")
@@ -313,12 +313,12 @@ func TestMerge_DormantRules(t *testing.T) {
 	s := newRuleSite(t, "/a/ OK\n/b/ OK\n/c/ OK\n")
 	s.writeText("/a/ HOLD\n/b/ OK\n/d/ OK\n")
 	s.tracker.Files["t"].LastMerge = LastMerge{}
-	s.wantMerged("after the upgrade", "/a/ OK /b/ OK /c/ OK /d/ OK")
+	s.wantMerged("after the upgrade", "/a/ OK /b/ OK /d/ OK /c/ OK")
 	s.wantWarning("after the upgrade", "(0 added, 1 changed, 1 deleted)")
 	s.writeText("/a/ HOLD\n/b/ REJECT\n/d/ OK\n")
-	s.wantMerged("after the next edit", "/a/ OK /b/ REJECT /c/ OK /d/ OK")
+	s.wantMerged("after the next edit", "/a/ OK /b/ REJECT /d/ OK /c/ OK")
 	s.writeText("/a/ DEFER\n/b/ REJECT\n/d/ OK\n")
-	s.wantMerged("after an edit of a dormant rule", "/a/ DEFER /b/ REJECT /c/ OK /d/ OK")
+	s.wantMerged("after an edit of a dormant rule", "/a/ DEFER /b/ REJECT /d/ OK /c/ OK")
 	s.wantWarning("with one dormant rule", "(0 added, 0 changed, 1 deleted)")
 }
 

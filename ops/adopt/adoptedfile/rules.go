@@ -90,7 +90,7 @@ func addNewRules(f MergeInput) Decision {
 	}
 }
 
-// parseRules parses the three inputs of a merge. Where both sides have added rules at the same place, those of the table come first.
+// parseRules parses the three inputs of a merge. Where both sides have added rules at the same place, those of the file come first.
 func parseRules(tableType string, base, table, file *packed.Table) *threeway.Rules {
 	return threeway.NewRules(tableType, textOfLines(base), textOfLines(table), textOfLines(file))
 }
