@@ -42,7 +42,7 @@ func (op *ApplyDirectory) baseOf(p *Plan, file *ImportTable) appliedFile {
 	if stored == nil {
 		return baseFromHistory(p, file, op.Marks[file.Table])
 	}
-	base := appliedFile{table: current.Deployed(), dated: storedDatedRows(stored)}
+	base := storedBase(current)
 
 	// A new export of a watched table differs from the base, although nobody has edited it.
 	if op.isWatched(file.Table) && (base.table == nil || base.table.Permanent().Digest() != file.loaded.Digest()) {
@@ -52,6 +52,14 @@ func (op *ApplyDirectory) baseOf(p *Plan, file *ImportTable) appliedFile {
 		base.table = cmp.Or(p.findVersionWithEntries(file.Table, file.loaded, since), base.table)
 	}
 	return base
+}
+
+// storedBase returns the base that is stored with a table. It is unknown if no apply has stored one.
+func storedBase(table *fsm.Table) appliedFile {
+	if !table.Base().IsKnown() {
+		return appliedFile{}
+	}
+	return appliedFile{table: table.Deployed(), dated: storedDatedRows(table.Base())}
 }
 
 // storedDatedRows returns the dated rows of a stored base, by key.
@@ -80,6 +88,9 @@ func baseFromHistory(p *Plan, file *ImportTable, mark Mark) appliedFile {
 	base := appliedFile{dated: map[string]dict.Item{}}
 	applied, imported := lastDeployments(records)
 	applied = max(applied, mark.Index)
+	if applied > 0 && p.wasRecreatedDifferently(file.Table, records, applied) {
+		return base
+	}
 	base.table = p.findVersionWithEntries(file.Table, file.loaded, applied)
 	if base.table == nil {
 		base.table, _ = history.At(p.state, file.Table, cmp.Or(applied, imported))
@@ -98,6 +109,27 @@ func baseFromHistory(p *Plan, file *ImportTable, mark Mark) appliedFile {
 		base.dated[string(key)] = base.table.Item(key)
 	}
 	return base
+}
+
+// wasRecreatedDifferently reports whether a table was dropped after a Raft index, and then restored with other entries. Its base was dropped
+// with it, so nothing tells what the restore has reverted of the applied files from what others have changed.
+func (p *Plan) wasRecreatedDifferently(name string, records []fsm.Record, since uint64) bool {
+	var dropped *fsm.Table
+	for i := range records {
+		record := &records[i]
+		if record.Index > since && record.Dropped {
+			dropped = record.Before
+		}
+		isRestore := record.Way == fsm.WayRestore || record.Way == fsm.WaySnapshot
+		if dropped == nil || !isRestore || !record.Whole || record.Before != nil {
+			continue
+		}
+		restored, _ := p.node.FSM().History().At(p.state, name, record.Index)
+		if restored == nil || restored.Permanent().Digest() != dropped.Permanent().Digest() {
+			return true
+		}
+	}
+	return false
 }
 
 // appliedTemporaryValues returns the last temporary value that an apply has given each key, according to the records of a table.

@@ -42,6 +42,18 @@ func itemsForDelta(merge fileMerge) map[string]dict.Item {
 		}
 		items[string(difference.Key)] = inOldBase.WithoutTemporary()
 	}
+	if dict.IsPattern(merge.newTable.Type) {
+		return items // The undo starts from the whole old table.
+	}
+
+	// A restore can give a key a new base that differs from its new value. The history then does not show that the base has changed.
+	for difference := range fsm.DiffItems(merge.newBase.table, merge.newTable) {
+		inNewBase := difference.OldItem()
+		inOldBase := merge.oldBase.table.Item(difference.Key)
+		if !samePermanent(inNewBase, difference.NewItem()) && !samePermanent(inNewBase, inOldBase) {
+			items[string(difference.Key)] = inOldBase.WithoutTemporary()
+		}
+	}
 	return items
 }
 

@@ -255,7 +255,8 @@ func TestApplyDirectory_NotesNeedMemory(t *testing.T) {
 	})
 }
 
-// TestApplyDirectory_RevivedRow ensures that an apply names a dated row which the file has deleted, and which a restore has brought back.
+// TestApplyDirectory_RevivedRow ensures that an apply ends a dated row again which the file has deleted, and which a restore has brought
+// back. If too many applies lie between them for that, it names the row.
 func TestApplyDirectory_RevivedRow(t *testing.T) {
 	testkit.Simulate(t, func(t *testing.T) {
 		n := on(newCluster(t, 1).Leader())
@@ -263,6 +264,15 @@ func TestApplyDirectory_RevivedRow(t *testing.T) {
 		execute(t, n, directoryOp(t, n, "t.csv", withRow))
 		execute(t, n, writeOp("holiday", "1", tables.Details{Expires: time.Now().Add(time.Hour)}))
 		index := execute(t, n, directoryOp(t, n, "t", "a 1\n")).Index
+		execute(t, n, &tables.RestoreTable{Table: "t", Index: index - 1})
+		execute(t, n, directoryOp(t, n, "t", "a 1\n"))
+		if n.Item("t", []byte("fair")).IsTemporary() || !n.Item("t", []byte("holiday")).IsTemporary() {
+			t.Error("the apply has not ended exactly the revived row")
+		}
+
+		for i := range 40 {
+			execute(t, n, directoryOp(t, n, "t", strings.Repeat("a", 1+i%2)+" 1\n"))
+		}
 		execute(t, n, &tables.RestoreTable{Table: "t", Index: index - 1})
 		if hidden := execute(t, n, directoryOp(t, n, "t", "a 1\n")).Applied.Hidden; len(hidden) != 1 || hidden[0].Key != "fair" {
 			t.Errorf("without the row, hidden are %+v", hidden)

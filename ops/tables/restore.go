@@ -64,6 +64,9 @@ func (op *RestoreTable) plan(p *Plan) error {
 	if err != nil {
 		return err
 	}
+	if err := p.planBaseFromHistory(table, op.Index, after); err != nil {
+		return err
+	}
 	table.limits = newImportLimits(ImportOptions{Type: previous.Type}, before, after.Table, changed)
 	p.result.Import.NoUTF8 = after.Settings.NoUTF8
 	p.renewAfterCommit(op.Table, after.Permanent())

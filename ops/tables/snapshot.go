@@ -128,6 +128,9 @@ func (op *LoadSnapshot) plan(p *Plan) error {
 	for _, name := range op.restored {
 		content := cmp.Or(fallbacks[name], op.content[name])
 		p.addRestoredTable(name, withoutExpired(content, p.now))
+		if err := p.planBaseFromSnapshot(name, content); err != nil {
+			return err
+		}
 	}
 	for _, info := range p.state.Tables() {
 		if !p.dropsOthers || slices.Contains(op.restored, info.Name) || dict.IsReserved(info.Name) {
@@ -231,10 +234,6 @@ type RestoredTable struct {
 // The commit does not depend on the counts. Postfix writes to its caches all the time, so such a restore might never be committed.
 func (p *Plan) addRestoredTable(name string, content *fsm.Table) {
 	table := p.addReplacement(name, fsm.ActionRestore, content)
-	// A table that has a base keeps it, so that the next apply sees the restore as a change of others.
-	if content.Base() != nil && p.Peek(name).Base() == nil {
-		p.bases[name] = content.Base()
-	}
 	changed := changeset.Count(table.changes)
 	before := p.Peek(name)
 	restored := RestoredTable{

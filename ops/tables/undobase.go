@@ -41,6 +41,27 @@ func (op *UndoChange) restoreBases(p *Plan, parts []tablePart) error {
 	return nil
 }
 
+// restoreBasesBeforeRestore is restoreBases for the undo of a restore, which has replaced the bases as an apply does (restorebase.go).
+func (op *UndoChange) restoreBasesBeforeRestore(p *Plan, parts []tablePart) error {
+	for _, part := range parts {
+		keepsKindOfKeys := part.kind == editedEntries || part.kind == replacedEntries || part.kind == replacedRules
+		deltas := deltasBefore(part.current, op.Index)
+		if !keepsKindOfKeys || part.isReimported || len(deltas) == 0 || !op.mayChangeTable(part.name) {
+			continue
+		}
+		// Not every restore stores a delta, so the newest one may belong to an earlier change.
+		delta := deltas[len(deltas)-1]
+		records, _ := p.node.FSM().History().Records(p.state, part.name)
+		if !isDeltaOfRestore(delta) || commitOfDelta(records, delta.Stamp, op.Index) != op.Index {
+			continue
+		}
+		if err := p.restoreBase(part, delta); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 // mayChangeTable reports whether the caller of the undo has the right to change a table.
 func (op *UndoChange) mayChangeTable(name string) bool {
 	return op.Guard.Table(name) == nil

@@ -55,7 +55,7 @@ func rebuildPreviousBase(apply undoneApply) (base rebuiltBase, ok bool) {
 	entries := reverted.WithPermanentItems(apply.delta.PermanentItems) // step 2
 	return rebuiltBase{
 		entries:       entries,
-		expiringLines: previousExpiringLines(apply),
+		expiringLines: previousExpiringLines(storedDatedRows(apply.current.Base()), apply.delta),
 		fileDigest:    previousFileDigest(apply),
 	}, true
 }
@@ -93,9 +93,9 @@ func revertKeys(base *fsm.Table, changes iter.Seq[fsm.Change]) *fsm.Table {
 
 // previousExpiringLines returns the base's lines with an expiry date as they were before the apply. They need no step 1, because the
 // delta has the old version of each one that the apply has changed.
-func previousExpiringLines(apply undoneApply) map[string]dict.Item {
-	lines := storedDatedRows(apply.current.Base())
-	maps.Copy(lines, apply.delta.DatedRows)
+func previousExpiringLines(present map[string]dict.Item, delta fsm.BaseDelta) map[string]dict.Item {
+	lines := maps.Clone(present)
+	maps.Copy(lines, delta.DatedRows)
 
 	// If the apply has added a line, the old version in the delta is an empty item.
 	maps.DeleteFunc(lines, func(_ string, line dict.Item) bool { return !line.IsTemporary() })

@@ -69,10 +69,14 @@ func (op *UndoChange) plan(p *Plan) error {
 	if err != nil {
 		return err
 	}
-	if parts[0].records[0].Way == fsm.WayApply {
-		if err := op.restoreBases(p, parts); err != nil {
-			return err
-		}
+	switch parts[0].records[0].Way {
+	case fsm.WayApply:
+		err = op.restoreBases(p, parts)
+	case fsm.WayRestore, fsm.WaySnapshot:
+		err = op.restoreBasesBeforeRestore(p, reverted)
+	}
+	if err != nil {
+		return err
 	}
 
 	p.result.Undone.Sample = p.sampleOfUndo()
