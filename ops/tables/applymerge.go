@@ -11,6 +11,7 @@ package tables
 // Invariant: the next base is the new file, never the result. So info@ still differs from the base, and each later apply keeps bob.
 
 import (
+	"sync"
 	"time"
 
 	"postraft/dict"
@@ -68,9 +69,13 @@ func mergeHashTable(base appliedFile, current, file *fsm.Table, now time.Time) *
 		return file // This is the usual case, and saves a lookup for each edited key.
 	}
 	result := file.EditSorted()
+	noteEdits := sync.OnceValue(func() []noteEdit { return noteEditsBetween(base.table, file) })
 	for difference := range fsm.DiffItems(current, file) {
 		inFile := difference.NewItem()
 		versions := threeway.Items{Base: base.item(difference.Key), Current: difference.OldItem(), Wanted: inFile}
+		if hasConflictOfNotes(versions) && hasOnlyMoved(noteEditOf(versions.Base, inFile), noteEdits()) {
+			versions.Wanted.Permanent.Note = versions.Current.Permanent.Note
+		}
 		merged := versions.MergePreferringWanted(now)
 		if !merged.Equal(inFile) {
 			result.Set(difference.Key, merged)

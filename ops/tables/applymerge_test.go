@@ -293,3 +293,44 @@ func TestUndoApply_EarlierOne(t *testing.T) {
 		wantText(t, n, "a 1\nb 1\nc 1\ntheirs 1\n")
 	})
 }
+
+// TestApplyDirectory_MovedComment ensures that a heading which passes to another entry conflicts with no change of others, at once or later.
+func TestApplyDirectory_MovedComment(t *testing.T) {
+	const (
+		bobFirst = "# Sales\nbob 1\n\nsue 1\n"
+		annFirst = "# Sales\nann 1\nbob 1\n\nsue 1\n"
+	)
+	deleteBob := writeOp("bob", "", tables.Details{})
+	noteOnBob := writeOp("bob", "1", tables.Details{Note: new("away")})
+	testkit.Simulate(t, func(t *testing.T) {
+		n := on(newCluster(t, 1).Leader())
+		for _, test := range []struct {
+			base, file string
+			theirs     tables.Operation
+			want       string // empty for a conflict
+		}{
+			{base: bobFirst, theirs: deleteBob, file: annFirst, want: "# Sales\nann 1\nsue 1\n"},
+			{base: bobFirst + "# Support\ntom 1\n", theirs: deleteBob, file: annFirst + "# Support\ntom 1\n",
+				want: "# Sales\nann 1\nsue 1\n# Support\ntom 1\n"},
+			{base: annFirst, theirs: deleteBob, file: bobFirst, want: "sue 1\n"},
+			{base: bobFirst, theirs: noteOnBob, file: annFirst, want: "# Sales\nann 1\n# away\nbob 1\nsue 1\n"},
+			{base: annFirst, theirs: noteOnBob, file: bobFirst, want: "# away\nbob 1\nsue 1\n"},
+			{base: "# Sales\n# boss\nbob 1\n", theirs: noteOnBob, file: "# Sales\nann 1\n# boss\nbob 1\n", want: "# Sales\nann 1\n# away\nbob 1\n"},
+			{base: bobFirst, theirs: writeOp("sue", "2", tables.Details{}), file: "# Sales\n# new\nann 1\nbob 1\n\nsue 1\n",
+				want: "# Sales new\nann 1\nbob 1\nsue 2\n"},
+			{base: bobFirst, theirs: noteOnBob, file: "# Marketing\nbob 1\n\nsue 1\n"},
+			{base: bobFirst, theirs: deleteBob, file: "# Sales\nann 1\nbob 2\n\nsue 1\n"},
+		} {
+			reset := directoryOp(t, n, "t", test.base)
+			reset.Force = true
+			execute(t, n, reset)
+			execute(t, n, test.theirs)
+			applied, err := deploy(t, n, directoryOp(t, n, "t", test.file))
+			if (err != nil) != (test.want == "") || (err == nil && len(applied.Kept) != 1) {
+				t.Errorf("%q after %q: %v, %+v", test.file, test.base, err, applied)
+			} else if err == nil {
+				wantText(t, n, test.want)
+			}
+		}
+	})
+}

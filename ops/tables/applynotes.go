@@ -26,16 +26,19 @@ func restoreOmittedNotes(file, base *fsm.Table) *fsm.Table {
 	return editor.Table()
 }
 
-// sharesNote reports whether any permanent entry of a file has the same note as in the base.
+// sharesNote reports whether a file has any note of the base. The note may have passed to another entry, and a comment of that entry may
+// continue it.
 func sharesNote(file, base *fsm.Table) bool {
-	for key, inBase := range base.AnnotatedItems() {
-		note := inBase.Permanent.Note
-		if note == "" {
-			continue
-		}
-		inFile := file.Item(key).Permanent
-		if inFile.Value != nil && inFile.Note == note {
-			return true
+	isInBase := map[string]bool{}
+	for _, item := range base.AnnotatedItems() {
+		isInBase[item.Permanent.Note] = true
+	}
+	for _, item := range file.AnnotatedItems() {
+		note := item.Permanent.Note + " "
+		for end, character := range note {
+			if character == ' ' && end > 0 && isInBase[note[:end]] {
+				return true
+			}
 		}
 	}
 	return false
