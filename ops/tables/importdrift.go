@@ -5,7 +5,7 @@ package tables
 //
 // Such changes of others are called drift. This file finds them in two steps:
 //
-//  1. Find the base, which is the table as the last import has left it, in the history.
+//  1. Find the base, which is the table as the last import has left it, or the file of a later apply.
 //  2. Compare the base, the current table and the new one, as an apply does (drift.go).
 //
 // The result only informs. An import is never refused for it, because a nightly job would then stop after one put, and mail for new
@@ -30,15 +30,9 @@ func (op *ImportTable) revertedChanges(p *Plan, table *TableChange) *Drift {
 	if current.Type != op.Options.Type || current.Settings.IsCache() {
 		return nil
 	}
-	imported := p.tableAfterLastImport(op.Table)
-	if imported == nil || imported.Type != current.Type {
+	base := op.lastImportedFile(p)
+	if !base.isKnown() || base.table.Type != current.Type {
 		return nil
-	}
-
-	// A line of the file may have an expiry date. Its temporary value then belongs to the base. Any other one is somebody else's.
-	base := appliedFile{table: imported, dated: map[string]dict.Item{}}
-	for key := range op.datedKeys(p.now) {
-		base.dated[string(key)] = imported.Item(key)
 	}
 
 	var drift Drift
@@ -49,18 +43,38 @@ func (op *ImportTable) revertedChanges(p *Plan, table *TableChange) *Drift {
 	return &drift
 }
 
-// tableAfterLastImport returns a table as its last import has left it, or nil if the history does not have that version.
-func (p *Plan) tableAfterLastImport(name string) *fsm.Table {
-	history := p.node.FSM().History()
-	records, _ := history.Records(p.state, name)
+// lastImportedFile returns what the last import or apply has given the table. It is unknown if neither the history nor the table has that.
+func (op *ImportTable) lastImportedFile(p *Plan) appliedFile {
+	index, way := p.lastImport(op.Table)
+
+	// The result of an apply includes the changes of others that it has kept, so its file counts instead.
+	applied := storedBase(p.Peek(op.Table))
+	if index == 0 || (way == fsm.WayApply && applied.isKnown()) {
+		return applied
+	}
+	imported, _ := p.node.FSM().History().At(p.state, op.Table, index)
+	if imported == nil {
+		return appliedFile{}
+	}
+
+	// A line of the file may have an expiry date. Its temporary value then belongs to the base. Any other one is somebody else's.
+	base := appliedFile{table: imported, dated: map[string]dict.Item{}}
+	for key := range op.datedKeys(p.now) {
+		base.dated[string(key)] = imported.Item(key)
+	}
+	return base
+}
+
+// lastImport returns the Raft index and the kind of the last change that has filled a table. The index is 0 if the history has none.
+func (p *Plan) lastImport(name string) (index uint64, way fsm.Way) {
+	records, _ := p.node.FSM().History().Records(p.state, name)
 	for i := range slices.Backward(records) {
 		record := &records[i]
 		if isImportBase(record, p.way) {
-			table, _ := history.At(p.state, name, record.Index)
-			return table
+			return record.Index, record.Way
 		}
 	}
-	return nil
+	return 0, fsm.WayUnknown
 }
 
 // isImportBase reports whether a record of the history has created a table, or filled it from a file or a source. A Way is the label of

@@ -77,3 +77,24 @@ func TestImportTable_Drift(t *testing.T) {
 		})
 	}
 }
+
+// TestImportTable_DriftAfterApply ensures that a change of others is still reported after any number of applies have kept it, and that
+// the edits of the applied file are not.
+func TestImportTable_DriftAfterApply(t *testing.T) {
+	for name, typ := range map[string]string{"t": "hash", "t.cidr": "cidr"} {
+		testkit.Simulate(t, func(t *testing.T) {
+			n := on(newCluster(t, 1).Leader())
+			mustDeploy(t, n, name, "::1 a\n::2 a\n::3 a\n")
+			execute(t, n, writeOp("::1", "changed", tables.Details{}))
+			execute(t, n, writeOp("::2", "", tables.Details{}))
+			execute(t, n, writeOp("::9", "added", tables.Details{}))
+			mustDeploy(t, n, name, "::1 a\n::2 a\n::3 b\n")
+			mustDeploy(t, n, name, "::1 a\n::2 a\n::3 b\n::4 a\n")
+
+			drift := execute(t, n, importOp(t, "", "::1 a\n::2 a\n::3 c\n", tables.ImportOptions{Type: typ})).Import.Drift
+			if drift == nil || drift.Len() != 3 || slices.ContainsFunc(drift.Reverts, func(r tables.Reversal) bool { return r.Index == 0 }) {
+				t.Errorf("%s: the import reports %+v", name, drift)
+			}
+		})
+	}
+}

@@ -57,9 +57,8 @@ func (c *importCommand) previewDrift(ctx context.Context, name string, content d
 	agent.Warn = nil // The import itself prints the same warnings.
 
 	// A dry run of a large file takes long, and finds nothing for a new table. It is needed even if the last change looks like an import,
-	// because the history shows a merge as one too.
-	newest, err := agent.Changes(ctx, tables.Filter{Table: name, Limit: 1})
-	if err == nil && len(newest) == 0 {
+	// because the history shows a merge as one too, and an apply may have kept older changes.
+	if _, err := agent.Table(ctx, name); api.HasKind(err, api.NotFound) {
 		return nil, nil
 	}
 
