@@ -131,3 +131,27 @@ func TestBase_Deltas(t *testing.T) {
 		t.Errorf("after a large delta, the base has %d", len(got))
 	}
 }
+
+// TestNewBase_GivesItsFile ensures that the base has exactly the entries of the file, whatever an apply keeps of the changes of others.
+// An entry that others have added would otherwise look like a deleted line to the next apply.
+func TestNewBase_GivesItsFile(t *testing.T) {
+	random := rand.New(rand.NewPCG(76, 2))
+	randomTable := func() *Table {
+		editor := New(&packed.Table{}, dict.TypeHash, 0, dict.Settings{}).EditSorted()
+		for i := range 200 {
+			editor.Set(numberedKey(i), randomItem(random))
+		}
+		return editor.Table()
+	}
+	file := randomTable()
+	merged := randomTable()
+	base, err := NewBase(Deployment{Stamp: 1, FileDigest: "digest", File: file, Table: merged})
+	if err != nil {
+		t.Fatal(err)
+	}
+	for change := range DiffItems(file, WithBase(merged, base.Records()).Deployed()) {
+		if !change.OldItem().WithoutTemporary().Equal(change.NewItem().WithoutTemporary()) {
+			t.Fatalf("the file has %+v for %q, and the base %+v", change.OldItem(), change.Key, change.NewItem())
+		}
+	}
+}
