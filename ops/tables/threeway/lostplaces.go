@@ -71,14 +71,12 @@ func (r *Rules) reorderedPairs() iter.Seq2[*rule, *rule] {
 // pairsToCompare yields pairs of wanted rules, among which are all that can count. It avoids trying every pair of a large table.
 func (r *Rules) pairsToCompare() iter.Seq2[*rule, *rule] {
 	return func(yield func(a, b *rule) bool) {
-		var allRules, complexRules []*rule
+		var all, onlyWanted ruleSet
 		for i := range r.wanted.rules {
 			line := &r.wanted.rules[i]
-			if line.isComplex() {
-				complexRules = append(complexRules, line)
-			}
-			if line.affectsLookups() {
-				allRules = append(allRules, line)
+			all.add(line)
+			if !r.current.has(line.ruleID) {
+				onlyWanted.add(line)
 			}
 		}
 		var isMoved map[ruleID]bool // Of two swapped rules, at least one has moved.
@@ -86,16 +84,15 @@ func (r *Rules) pairsToCompare() iter.Seq2[*rule, *rule] {
 			isMoved = r.wanted.movedSince(r.current)
 		}
 
-		for _, line := range allRules {
+		for _, line := range all.rules {
 			var others []*rule
-			if line.isNetwork() && line.repeat == 0 {
-				others = slices.Collect(r.wanted.largerNetworks(line.network))
+			if isMoved[line.ruleID] {
+				others = all.comparableWith(line)
+			} else if r.haveTheyAdded(line.ruleID) {
+				others = onlyWanted.comparableWith(line)
 			}
-			mayHaveLostPlace := isMoved[line.ruleID] || r.haveTheyAdded(line.ruleID)
-			if mayHaveLostPlace && line.isNetwork() {
-				others = append(others, complexRules...)
-			} else if mayHaveLostPlace {
-				others = allRules
+			if line.isNetwork() && line.repeat == 0 {
+				others = slices.AppendSeq(slices.Clip(others), r.wanted.largerNetworks(line.network))
 			}
 			for _, other := range others {
 				if !yield(line, other) {
@@ -104,4 +101,27 @@ func (r *Rules) pairsToCompare() iter.Seq2[*rule, *rule] {
 			}
 		}
 	}
+}
+
+// A ruleSet has the lines that affect lookups among those that were added to it.
+type ruleSet struct {
+	rules   []*rule
+	complex []*rule // those of rules that are not for one network
+}
+
+func (s *ruleSet) add(line *rule) {
+	if line.affectsLookups() {
+		s.rules = append(s.rules, line)
+	}
+	if line.isComplex() {
+		s.complex = append(s.complex, line)
+	}
+}
+
+// comparableWith returns the rules to compare with a line. For a network it leaves out the other networks, which largerNetworks finds faster.
+func (s *ruleSet) comparableWith(line *rule) []*rule {
+	if line.isNetwork() {
+		return s.complex
+	}
+	return s.rules
 }

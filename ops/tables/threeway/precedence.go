@@ -62,7 +62,7 @@ func (d *draft) orderOfSides(a, b *draftLine) order {
 
 	// An edited line follows a move of the line that it replaces. But it stays as its author has written it unless the versions show
 	// such a move clearly, and following it hides no rule.
-	written := d.orderByAuthor(a, b)
+	written := orderByAuthor(a, b)
 	if written == oneIsMissing || written == merged {
 		return merged
 	}
@@ -90,12 +90,12 @@ func mergeOrders(base, theirs, ours order) order {
 }
 
 // orderByAuthor returns the order of two lines on the only side that has both. It is oneIsMissing if both sides have them, or neither.
-func (d *draft) orderByAuthor(a, b *draftLine) order {
+func orderByAuthor(a, b *draftLine) order {
 	switch {
 	case a.isOnlyOurs || b.isOnlyOurs:
-		return d.wanted.orderOf(a.ruleID, b.ruleID)
+		return wantedOrder(a, b)
 	case a.isOnlyTheirs || b.isOnlyTheirs:
-		return d.current.orderOf(a.ruleID, b.ruleID)
+		return currentOrder(a, b)
 	default:
 		return oneIsMissing
 	}
@@ -103,13 +103,25 @@ func (d *draft) orderByAuthor(a, b *draftLine) order {
 
 // hidesNewRule reports whether the first line hides the second, which is new, although the side that has added it has not put it there.
 func (d *draft) hidesNewRule(first, second *draftLine) bool {
-	if d.base.has(second.ruleID) {
-		return false
-	}
-	author := d.current
+	written := currentOrder(first, second)
 	if second.isOnlyOurs {
-		author = d.wanted
+		written = wantedOrder(first, second)
 	}
-	isAsWritten := author.orderOf(first.ruleID, second.ruleID) == aBeforeB
-	return !isAsWritten && d.covers(first.rule, second.rule)
+	return written != aBeforeB && !d.base.has(second.ruleID) && d.covers(first.rule, second.rule)
+}
+
+// wantedOrder returns the order of two lines in the wanted text. The lines that they replace do not count.
+func wantedOrder(a, b *draftLine) order {
+	if a.isOnlyTheirs || b.isOnlyTheirs {
+		return oneIsMissing
+	}
+	return orderOfPlaces(a.inWanted, b.inWanted)
+}
+
+// currentOrder is wantedOrder for the current text.
+func currentOrder(a, b *draftLine) order {
+	if a.isOnlyOurs || b.isOnlyOurs {
+		return oneIsMissing
+	}
+	return orderOfPlaces(a.inCurrent, b.inCurrent)
 }

@@ -16,7 +16,7 @@ import (
 // lostplaces.go finds such rules, and text.go says how a rule is recognized in another version.
 
 // BytesPerLine estimates the memory that Rules take for one line of one version, besides its text. That includes its share of a merge.
-const BytesPerLine = 350
+const BytesPerLine = 400
 
 // Rules are the three versions of a pattern table. Each is parsed once, so the cost of a comparison does not depend on the number of
 // differences.
