@@ -79,6 +79,23 @@ func TestImport_AsksAfterMerge(t *testing.T) {
 	n.Finds("t", "jobs", "1")
 }
 
+// TestImport_AsksAfterApply ensures that an apply does not hide the changes of others that it has kept.
+func TestImport_AsksAfterApply(t *testing.T) {
+	t.Parallel()
+	n := clitest.StartAgent(t)
+	dir := t.TempDir()
+	file := filepath.Join(dir, "t")
+	clitest.WriteFile(t, file, []byte("a 1\n"))
+	n.Must("", "apply", dir)
+	n.OK("put", "t", "jobs", "1")
+	clitest.WriteFile(t, file, []byte("a 1\npress 1\n"))
+	n.Must("", "apply", dir)
+
+	declined := n.RunOnTerminal("no", "table", "import", "t", file)
+	clitest.Has(t, declined.Out, "jobs was changed by n1")
+	n.Finds("t", "jobs", "1")
+}
+
 // TestImport_ChangesOfOthers ensures that an import asks a person before it deletes a colleague's entry, and otherwise names the entry.
 func TestImport_ChangesOfOthers(t *testing.T) {
 	t.Parallel()

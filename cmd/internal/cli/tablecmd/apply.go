@@ -50,8 +50,9 @@ above an entry is its note, and a file that has none of the table's notes delete
 entry, which ends when the row is deleted. Other temporary entries and tables without a file stay.
 
 What others have changed in a table stays too, and each run lists those entries with their authors. If a file has changed such an
-entry differently, the command changes nothing and exits 1. The limits of "postraft table import" apply too. A table with a watched
-file is skipped, and an edit of its file in DIR is refused.`,
+entry differently, or the order of two merged rules is in doubt, the command changes nothing and exits 1. After an undo or a restore,
+it deploys the reverted edits again. The limits of "postraft table import" apply too. A table with a watched file is skipped, and an
+edit of its file in DIR is refused.`,
 		Example: `  postraft apply tables --dry-run
   postraft apply tables`,
 		Args: app.ExactArgs(1),
