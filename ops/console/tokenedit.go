@@ -2,16 +2,25 @@ package console
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"net/url"
 	"slices"
 	"time"
 
 	"postraft/ops/api"
+	"postraft/ops/tables"
 )
 
+// tokenEditPage is the form for the rights of a token. The form submits all rights, so a stale one would give back a right that somebody
+// else has taken away. Like the form for an entry, it therefore saves only if the token is still as it has shown it.
 type tokenEditPage struct {
 	Token  api.Token       // as it is stored
 	Tables map[string]bool // see tokensPage
+	Seen   string          // identifies the version of the token that the form is based on; see seenToken
+
+	// HasConflict is true if the fields have rights that could not be saved, because the token has changed.
+	HasConflict bool
 }
 
 func (tokenEditPage) template() string { return "token-edit" }
@@ -41,7 +50,7 @@ func showTokenRights(r *request) (response, error) {
 			r.Form.Set(field, "on")
 		}
 	}
-	return show(tokenEditPage{Token: token, Tables: tableChoices(r)}), nil
+	return show(tokenEditPage{Token: token, Tables: tableChoices(r), Seen: seenToken(token)}), nil
 }
 
 func saveTokenRights(r *request) (response, error) {
@@ -49,7 +58,7 @@ func saveTokenRights(r *request) (response, error) {
 	if err != nil {
 		return response{}, err
 	}
-	form := show(tokenEditPage{Token: stored, Tables: tableChoices(r)})
+	form := show(tokenEditPage{Token: stored, Tables: tableChoices(r), Seen: r.field("seen")})
 	wanted, err := parseTokenForm(r)
 	if err != nil {
 		return form, err
@@ -64,11 +73,16 @@ func saveTokenRights(r *request) (response, error) {
 	if !wanted.Expires.IsZero() {
 		change.Expires = new(wanted.Expires.Format(time.RFC3339))
 	}
+	isAsSeen := func(current api.Token) bool {
+		return r.field("seen") == "" || r.field("seen") == seenToken(current)
+	}
 	err = r.Session.WithQuorum(r.Context(), func(ctx context.Context) error {
-		_, err := r.Session.EditToken(ctx, stored.Name, change)
+		_, err := r.Session.EditTokenIf(ctx, stored.Name, change, isAsSeen)
 		return err
 	})
 	switch {
+	case errors.Is(err, tables.ErrChanged):
+		return showTokenConflict(r)
 	case err != nil:
 		return form, err
 	case stored.Name == r.token().Name && !wanted.Admin:
@@ -76,4 +90,29 @@ func saveTokenRights(r *request) (response, error) {
 	default:
 		return redirectTo("/people?" + url.Values{"edited": {stored.Name}}.Encode()), nil
 	}
+}
+
+// showTokenConflict shows the current rights of a token beside those that could not be saved. The form is then based on the current ones.
+func showTokenConflict(r *request) (response, error) {
+	current, err := findToken(r)
+	if err != nil {
+		return response{}, err
+	}
+	page := tokenEditPage{
+		Token:       current,
+		Tables:      tableChoices(r),
+		Seen:        seenToken(current),
+		HasConflict: true,
+	}
+	return show(page), api.Errorf(api.Changed, "nothing was saved: somebody else has changed this token since you opened it")
+}
+
+// seenToken returns the value of the field "seen". It includes the time of creation, because a name can be revoked and given out again.
+func seenToken(token api.Token) string {
+	return inputDigest(
+		fmt.Sprint(token.Tables),
+		fmt.Sprint(token.Domains),
+		fmt.Sprint(token.Write, token.Manage, token.Admin),
+		fmt.Sprint(token.Created.UnixNano(), token.Expires.Unix()),
+	)
 }

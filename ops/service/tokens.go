@@ -3,6 +3,7 @@ package service
 import (
 	"context"
 	"errors"
+	"fmt"
 	"iter"
 	"slices"
 	"strings"
@@ -79,6 +80,11 @@ func (s *Session) storeToken(ctx context.Context, name string, encoded []byte) e
 
 // EditToken changes the rights of a token, and returns it as it is then. A token that the caller may not list is reported as missing.
 func (s *Session) EditToken(ctx context.Context, name string, change api.TokenChange) (api.Token, error) {
+	return s.EditTokenIf(ctx, name, change, func(api.Token) bool { return true })
+}
+
+// EditTokenIf is EditToken on a condition. Unless isExpected accepts the stored token, it fails with tables.ErrChanged.
+func (s *Session) EditTokenIf(ctx context.Context, name string, change api.TokenChange, isExpected func(api.Token) bool) (api.Token, error) {
 	if err := s.Require(auth.ManageTokens, ""); err != nil {
 		return api.Token{}, err
 	}
@@ -91,6 +97,13 @@ func (s *Session) EditToken(ctx context.Context, name string, change api.TokenCh
 	stored := s.service.node.Item(dict.TokenTable, []byte(name)).Current().Value
 	if !s.rights.MayRevoke(stored) {
 		return api.Token{}, unknownTokenError(name)
+	}
+	current, err := auth.DecodeToken(stored)
+	if err != nil {
+		return api.Token{}, err
+	}
+	if !isExpected(current) {
+		return api.Token{}, fmt.Errorf("edit token %s: %w", name, tables.ErrChanged)
 	}
 	edited, err := s.rights.EditToken(stored, change)
 	if err != nil {

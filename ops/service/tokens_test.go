@@ -55,3 +55,24 @@ func TestTokens_RewriteCannotBeRaced(t *testing.T) {
 		}
 	})
 }
+
+// TestTokens_EditOnCondition ensures that the condition gets the stored token, and that a token which it rejects stays as it is.
+func TestTokens_EditOnCondition(t *testing.T) {
+	testkit.Simulate(t, func(t *testing.T) {
+		session := newService(opstest.NewNode(t, nil).Node).Session(auth.Operator())
+		if _, err := session.CreateToken(t.Context(), api.Token{Name: "ben"}); err != nil {
+			t.Fatal(err)
+		}
+		isReadOnly := func(token api.Token) bool { return !token.Write }
+		if _, err := session.EditTokenIf(t.Context(), "ben", api.TokenChange{Write: new(true)}, isReadOnly); err != nil {
+			t.Fatal(err)
+		}
+		_, err := session.EditTokenIf(t.Context(), "ben", api.TokenChange{Admin: new(true)}, isReadOnly)
+		if !errors.Is(err, tables.ErrChanged) {
+			t.Errorf("the edit of a changed token: %v", err)
+		}
+		if tokens, err := session.Tokens(); err != nil || tokens[0].Admin {
+			t.Errorf("the tokens are %+v, %v", tokens, err)
+		}
+	})
+}
