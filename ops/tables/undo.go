@@ -21,6 +21,8 @@ type UndoEntry struct {
 	Key   []byte // already folded
 	Index uint64 // of the change; 0 means the newest change of the key
 
+	Amend Amender // may be nil
+
 	event *Event // the change to revert, once it has been found
 }
 
@@ -65,7 +67,11 @@ func (op *UndoEntry) plan(p *Plan) error {
 	if changedText {
 		current = changeset.ItemOfKey(table, event.Key)
 	}
-	revert, ok := Revert(event.Change, current, p.now)
+	earlier := event.Change
+	if op.Amend != nil {
+		earlier = op.Amend(earlier, current)
+	}
+	revert, ok := Revert(earlier, current, p.now)
 	if !ok || revert.IsEmpty() {
 		return summarizedError{
 			error: fmt.Errorf("table %s: %w: %s", op.Table, ErrChanged, p.node.whoChanged(op.Table, op.Key, event.Index)),

@@ -29,6 +29,8 @@ type UndoChange struct {
 	// other than networks, or to a table that the change has dropped, unless the change is a restore or an undo; see undomerge.go.
 	KeepModified bool
 
+	Amend Amender // may be nil
+
 	// Guard is asked before an error is built that would name a table or key. Only the history
 	// knows what the change touched, so the caller cannot check that in advance.
 	Guard Guard
@@ -168,7 +170,7 @@ func (op *UndoChange) findParts(n Node, state *fsm.State) ([]tablePart, error) {
 	var parts []tablePart
 	for _, name := range history.Names() {
 		if part, ok := findPart(history, state, name, op.Index); ok {
-			parts = append(parts, part)
+			parts = append(parts, op.Amend.amendPart(part))
 		}
 	}
 	if len(parts) > 0 {
