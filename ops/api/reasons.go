@@ -52,6 +52,7 @@ const (
 	ReasonModified        // the entry or table was modified since the caller read it
 	ReasonConditionFailed // the condition of a change in a batch does not hold
 	ReasonUndoConflict    // an entry was modified again after the change to undo
+	ReasonUndoOvertaken   // a later change depends on the change to undo
 	ReasonHistoryTooShort // the history does not reach back far enough
 	ReasonNewestEvicted   // the newest change of a key may be evicted; Subject.Index is the newest left
 	ReasonResultEvicted   // only a restore of Subject.Table at Subject.Index can revert the change
@@ -306,6 +307,12 @@ var reasonSpecs = []reasonSpec{
 		kind:          Changed,
 		outcome:       "nothing was undone",
 		consoleAdvice: "Nothing was undone.",
+	},
+	{
+		reason:        ReasonUndoOvertaken,
+		kind:          Changed,
+		outcome:       "nothing was undone",
+		consoleAdvice: "Nothing was undone. Undo the later change first, which you find in the history of that address.",
 	},
 	{
 		reason:  ReasonDrift,

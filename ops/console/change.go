@@ -14,6 +14,7 @@ import (
 	"postraft/fsm"
 	"postraft/ops/console/wording"
 	"postraft/ops/helpdesk/domains"
+	"postraft/ops/helpdesk/people"
 	"postraft/ops/tables"
 )
 
@@ -106,6 +107,9 @@ func (v *changeView) summarize(r *request, records []fsm.TableRecord) {
 	if event == nil || isPart {
 		v.What = describeChange(r, r.desk().WithoutEqualTables(records), verbOf)
 		v.Keys = summarizeKeys(records, verbOf, r.seeks)
+		if len(v.Keys) == 1 && v.Keys[0].Verb == endDateChanged {
+			v.Outcome = "The new end date is " + wording.Day(records[0].NewItem().Expires) + "."
+		}
 		return
 	}
 	v.What = event.What
@@ -156,7 +160,8 @@ func (v *changeView) addRecord(r *request, record fsm.TableRecord, maxRows int) 
 		v.hasRevertible = true
 		return
 	}
-	revert, canRevert := tables.Revert(record.Change, r.Session.Item(record.Table, record.Key), r.Session.Now())
+	current := r.Session.Item(record.Table, record.Key)
+	revert, canRevert := tables.Revert(people.AmendDeparture(record.Change, current), current, r.Session.Now())
 	if !canRevert || revert.IsEmpty() && !record.IsEmpty() {
 		v.Overtaken = true
 	} else {
@@ -217,6 +222,10 @@ func describeAction(records []fsm.TableRecord, verbOf func(fsm.TableRecord) keyV
 		return "changed the tables" // A restore may create one table and drop another.
 	case isAboutTable(first):
 		return tableVerbs[first.Op] + " the table"
+	case verb == endDateChanged && len(records) == 1:
+		return "changed the end date of a forward in"
+	case verb == endDateChanged:
+		return "changed the end date of " + wording.Number(len(records)) + " forwards in"
 	case verb == forwardEnded && len(records) == 1 && !first.EndsTemporary():
 		return "ended a forward in"
 	case verb == forwardEnded && !first.EndsTemporary():

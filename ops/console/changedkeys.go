@@ -12,6 +12,7 @@ import (
 	"bytes"
 	"slices"
 
+	"postraft/dict"
 	"postraft/fsm"
 	"postraft/ops/helpdesk/people"
 	"postraft/ops/postfix/catalog"
@@ -32,6 +33,7 @@ type keyVerb string
 const (
 	keyAdded        keyVerb = "Added"
 	keyChanged      keyVerb = "Changed"
+	endDateChanged  keyVerb = "End date changed"
 	forwardEnded    keyVerb = "Forward ended"
 	entryEnded      keyVerb = "Temporary entry ended"
 	addressReopened keyVerb = "Reopened"
@@ -76,6 +78,8 @@ func (v keyVerbs) of(record fsm.TableRecord) keyVerb {
 	after := record.NewItem()
 	endsTemporary := before.IsTemporary() && !after.IsTemporary() && bytes.Equal(before.Permanent.Value, after.Permanent.Value)
 	switch {
+	case changesOnlyExpiry(before, after) && v.roles.Of(record.Table).HoldsRecipientLists():
+		return endDateChanged
 	case endsTemporary && v.roles.Of(record.Table).HoldsRecipientLists():
 		return forwardEnded
 	case endsTemporary:
@@ -91,6 +95,12 @@ func (v keyVerbs) of(record fsm.TableRecord) keyVerb {
 	default:
 		return keyDeleted
 	}
+}
+
+// changesOnlyExpiry reports whether a temporary entry keeps its values, and gets another expiry.
+func changesOnlyExpiry(before, after dict.Item) bool {
+	keepsValues := bytes.Equal(before.Permanent.Value, after.Permanent.Value) && bytes.Equal(before.Temporary.Value, after.Temporary.Value)
+	return keepsValues && !before.Expires.Equal(after.Expires)
 }
 
 // reopensAddress reports whether a deleted entry was one with which a departure had closed an address.
@@ -151,7 +161,7 @@ func summarizeKeys(records []fsm.TableRecord, verbOf func(fsm.TableRecord) keyVe
 	}
 
 	var groups []changedKeys
-	for _, verb := range []keyVerb{keyAdded, keyChanged, forwardEnded, entryEnded, addressReopened, keyDeleted} {
+	for _, verb := range []keyVerb{keyAdded, keyChanged, endDateChanged, forwardEnded, entryEnded, addressReopened, keyDeleted} {
 		group := changedKeys{Verb: verb}
 		for _, key := range keys {
 			if named[key] && verbs[key] == verb {

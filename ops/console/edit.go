@@ -22,7 +22,7 @@ const (
 	maxValueLines = 16
 )
 
-// expiryLayout is how a form shows an expiry, in the relay's time zone.
+// expiryLayout is how a form shows an expiry, in the form's time zone.
 const expiryLayout = "2006-01-02 15:04:05"
 
 const (
@@ -48,6 +48,9 @@ type entryForm struct {
 	Text    string // the value as the field shows it
 	Note    string
 	Expires string // as it is typed; empty for a permanent entry
+
+	// Zone is the time zone of Expires. It is the relay's, unless the form has a field for it; see HasZoneField.
+	Zone zoneName
 
 	// Domain completes a new key that is typed without one. It may be empty.
 	Domain string
@@ -97,6 +100,22 @@ func (f entryForm) IsOnlyForward() bool {
 	return f.Purpose.List && !f.Current.Expires.IsZero() && f.Current.Permanent == ""
 }
 
+// HasZoneField reports whether the stored entry is a forward. Its last day was entered in a time zone, so a new one is too.
+func (f entryForm) HasZoneField() bool {
+	return f.Purpose.List && !f.Current.Expires.IsZero()
+}
+
+// chooseZone sets Zone for the entry of a key. It must be called before fill.
+func (f *entryForm) chooseZone(r *request, key []byte) {
+	isForward := f.Purpose.List && r.Session.Item(r.Table, key).IsTemporary()
+	switch {
+	case r.Form.Has("zone"):
+		f.Zone = zoneName(r.field("zone"))
+	case isForward:
+		f.Zone = rememberedZone(r)
+	}
+}
+
 func (f *entryForm) fill(item dict.Item) {
 	f.Current = fsm.NewItemEntry(nil, item)
 	f.Text = f.formatValue(f.Current.Value)
@@ -104,7 +123,7 @@ func (f *entryForm) fill(item dict.Item) {
 	f.Note = f.Current.Note
 	f.Seen = seenItem(item)
 	if item.IsTemporary() {
-		f.Expires = item.Expires.Local().Format(expiryLayout)
+		f.Expires = item.Expires.In(f.Zone.location()).Format(expiryLayout)
 	}
 }
 
@@ -178,6 +197,9 @@ func readEntryForm(r *request) *entryForm {
 		Final:        r.checked("final"),
 		New:          r.Key == nil,
 	}
+	if !form.New {
+		form.chooseZone(r, r.FoldedKey())
+	}
 	if !form.New && r.field("do") == "end" && !r.Form.Has("value") {
 		// Such a button has no fields beside it. If there is a question, the form must still show the entry.
 		form.fill(r.Session.Item(r.Table, r.FoldedKey()))
@@ -225,7 +247,7 @@ func (f *entryForm) parse(r *request) error {
 		return err
 	}
 	var err error
-	f.write.Details, err = detailsOf(r, f.Expires, time.Local)
+	f.write.Details, err = f.Zone.details(r, f.Expires)
 	f.write.DropPermanent = f.Final && f.Expires != ""
 	if err != nil || f.New {
 		return err
@@ -255,7 +277,7 @@ func (f *entryForm) parse(r *request) error {
 // keepUnedited writes the stored value and expiry if their fields are as the form has shown them. A field cannot show everything: a list
 // loses its separators, and a local time is ambiguous in the hour in which the clocks go back.
 func (f *entryForm) keepUnedited(stored dict.Item) {
-	shown := entryForm{tableContext: f.tableContext}
+	shown := entryForm{tableContext: f.tableContext, Zone: f.Zone}
 	shown.fill(stored)
 	if shown.Seen != "" && strings.ReplaceAll(f.Text, "\r\n", "\n") == shown.Text {
 		f.write.Value = stored.Current().Value
@@ -284,6 +306,9 @@ func (f *entryForm) commit(r *request) (response, error) {
 	result, err := f.send(r, service.WriteOptions{})
 	if err != nil {
 		return response{}, err
+	}
+	if f.HasZoneField() && !f.write.Expires.IsZero() {
+		f.Zone.remember(r)
 	}
 	if r.field("person") != "" {
 		return redirectWithDone("/person", url.Values{"address": {r.field("person")}}, result.Index), nil

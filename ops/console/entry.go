@@ -28,6 +28,8 @@ type entryPage struct {
 	Route    *outcome // nil if the key is not an address or the trace has failed
 
 	AfterForward string // what happens when a temporary alias without a permanent value expires; empty for any other entry
+
+	OffersHoliday bool // the page has a link to the form for a holiday forward
 }
 
 func (entryPage) template() string { return "entry" }
@@ -62,6 +64,7 @@ func showEntry(r *request) (response, error) {
 	}
 	page.Editable = !page.Rules || page.HasEntries && isNetwork(page.Key)
 	if page.Editable {
+		page.chooseZone(r, []byte(page.Key))
 		page.fill(r.Session.Item(r.Table, []byte(page.Key)))
 		page.Binary = !utf8.ValidString(page.Current.Value) || strings.ContainsAny(page.Current.Value, "\r\n")
 		page.Text = r.corrected(page.Text)
@@ -72,10 +75,23 @@ func showEntry(r *request) (response, error) {
 		page.Route = tryRoute(r, lookup.Asked)
 	}
 	if page.Purpose.List {
+		page.OffersHoliday = page.CanForward && page.Route != nil && !hasLeft(r, page.Key)
 		page.AfterForward = describeEndOfForward(r, page.Key)
 		page.Others, err = findOtherForwards(r, page.Key, r.Session.Item(r.Table, []byte(page.Key)))
 	}
 	return show(page), err
+}
+
+// hasLeft reports whether an address is known to be that of a person who has left.
+func hasLeft(r *request, address string) bool {
+	ctx, cancel := context.WithTimeout(r.Context(), entryRouteTimeout)
+	defer cancel()
+	var hasLeft bool
+	err := r.desk().WithPeople(ctx, func(directory *people.Directory) error {
+		hasLeft = directory.HasLeft(address)
+		return nil
+	})
+	return err == nil && hasLeft
 }
 
 // describeEndOfForward traces the mail for an address without its alias, if that alias is only temporary. Otherwise it returns "".

@@ -15,7 +15,7 @@ import (
 	"postraft/ops/helpdesk/people"
 )
 
-// An eventSummary describes an arrival, a departure or a change of name.
+// An eventSummary describes an arrival, a departure, a change of name, or the undo of a departure.
 type eventSummary struct {
 	What    string // a sentence without its subject, who is the author
 	Outcome string // a sentence about who gets the mail; empty if the caller cannot see that
@@ -26,6 +26,9 @@ type eventSummary struct {
 
 // describeEvent returns nil unless the records show an event. They are all that the caller sees of one change.
 func describeEvent(r *request, records []fsm.TableRecord) *eventSummary {
+	if records[0].Way == fsm.WayUndo {
+		return describeUndoneDeparture(r, records)
+	}
 	change := r.desk().PastChange(r.Context(), records)
 	rename := change.Rename()
 	if rename != nil {
@@ -59,6 +62,27 @@ func describeEvent(r *request, records []fsm.TableRecord) *eventSummary {
 		summary.Outcome = "No forward was set."
 	}
 	return summary
+}
+
+// describeUndoneDeparture returns nil unless the records of an undo show that it has reverted a departure.
+func describeUndoneDeparture(r *request, records []fsm.TableRecord) *eventSummary {
+	departure := r.desk().UndoneChange(r.Context(), records).Departure()
+	if departure == nil || !hasDepartedBefore(r, departure.Address, records[0].Index) {
+		return nil
+	}
+	return &eventSummary{
+		What:  "undid the departure of " + departure.Address,
+		named: []string{departure.Address},
+	}
+}
+
+// hasDepartedBefore reports whether the history has a departure of an address before a raft index. Without one, an undo that starts the
+// address has only repeated an undone arrival.
+func hasDepartedBefore(r *request, address string, index uint64) bool {
+	records, _ := changesOfAddress(r, address)
+	return slices.ContainsFunc(records, func(record fsm.TableRecord) bool {
+		return record.Index < index && r.desk().PastChange(r.Context(), wholeChangeOf(r, record)).Departure() != nil
+	})
 }
 
 // describeArrival words an arrival that has written some number of entries.

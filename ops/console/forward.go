@@ -34,16 +34,28 @@ func forwardMail(r *request) (response, error) {
 		return response{}, api.Errorf(api.Refused, "table %s is not a table of aliases", r.Table)
 	}
 	if !r.isPost() {
-		err := r.desk().WithPeople(r.Context(), func(directory *people.Directory) error {
-			// A forward is usually saved without a preview, so the empty form has this remark.
-			if directory.HasUnsearchableLists() {
-				page.Remarks = []string{"The stand-in also gets the mail of the person's lists. " + people.UnsearchedLists}
-			}
-			return nil
-		})
-		return show(page), err
+		return show(page), page.prepare(r)
 	}
 	return previewOrCommit(r, page)
+}
+
+// prepare completes the form before it is submitted. It returns an error if the form was opened for somebody who has left.
+func (p *forwardPage) prepare(r *request) error {
+	err := r.desk().WithPeople(r.Context(), func(directory *people.Directory) error {
+		// A forward is usually saved without a preview, so the empty form has this remark.
+		if directory.HasUnsearchableLists() {
+			p.Remarks = []string{"The stand-in also gets the mail of the person's lists. " + people.UnsearchedLists}
+		}
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	address, err := people.ParseAddress(p.Address)
+	if err != nil {
+		return nil // The address is still to be entered.
+	}
+	return r.desk().CheckHolidayAddress(r.Context(), address)
 }
 
 func (p *forwardPage) preview(r *request) (*review, error) {

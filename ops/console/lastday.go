@@ -48,6 +48,19 @@ func (z zoneName) location() *time.Location {
 	return location
 }
 
+// Choices returns the names that a form offers.
+func (zoneName) Choices() []string {
+	return strings.Fields(offeredZones)
+}
+
+// details returns the note of a form, and an expiry that was typed for this zone.
+func (z zoneName) details(r *request, expires string) (tables.Details, error) {
+	if _, err := time.LoadLocation(string(z)); err != nil {
+		return tables.Details{}, wording.QuotedError(string(z), "is not a time zone.")
+	}
+	return detailsOf(r, expires, z.location())
+}
+
 // A lastDay has the fields of a form for the end of a forward.
 type lastDay struct {
 	Until string
@@ -64,15 +77,7 @@ func readLastDay(r *request) lastDay {
 	return day
 }
 
-// Zones returns the names to choose from.
-func (lastDay) Zones() []string {
-	return strings.Fields(offeredZones)
-}
-
 // details returns the note of the form, with the end of the day as the expiry.
 func (d lastDay) details(r *request) (tables.Details, error) {
-	if _, err := time.LoadLocation(string(d.Zone)); err != nil {
-		return tables.Details{}, wording.QuotedError(string(d.Zone), "is not a time zone.")
-	}
-	return detailsOf(r, d.Until, d.Zone.location())
+	return d.Zone.details(r, d.Until)
 }

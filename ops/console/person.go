@@ -48,7 +48,7 @@ type personPage struct {
 	Entries entryList // of the address in all other tables
 	History changeList
 
-	Aliases string // the table for a holiday forward; empty if the caller cannot make one
+	Aliases string // the table for a holiday forward; empty if the caller cannot make one, or if the person has left
 }
 
 // A member is one recipient on the page of a list.
@@ -77,11 +77,13 @@ func showPerson(r *request) (response, error) {
 	var members []string
 	var otherTables []string
 	var forwards []forwardGroup
+	var hasLeft bool
 	err = r.desk().WithPeople(r.Context(), func(directory *people.Directory) error {
 		person = directory.Find(address)
 		members = directory.Members(address)
 		nested = directory.NestedLists(person)
 		forwards = groupForwards(directory, person)
+		hasLeft = directory.HasLeft(address)
 		forwarding := directory.ForwardingTables()
 		otherTables = slices.DeleteFunc(r.Session.TableNames(), func(table string) bool { return slices.Contains(forwarding, table) })
 		return nil
@@ -109,7 +111,7 @@ func showPerson(r *request) (response, error) {
 	}
 	page.addMembers(r, members, person.Forwards)
 	page.addLists(r, person.Lists, nested)
-	if table := aliasTableFor(r); table != "" && r.Session.RequireKey(table, []byte(person.Address)) == nil {
+	if table := aliasTableFor(r); table != "" && !hasLeft && r.Session.RequireKey(table, []byte(person.Address)) == nil {
 		page.Aliases = table
 	}
 	page.History, err = historyOfAddress(r, person.Address)

@@ -67,6 +67,8 @@ func (p *undoPage) preview(r *request) (*review, error) {
 	}
 	if intent.Undo == people.UndoNewest {
 		result.Validation = service.Validation{} // Nobody has typed these entries now.
+	} else if err := p.checkLaterChanges(r, result); err != nil {
+		return nil, err
 	}
 	refusal := p.showResult(r, result, people.Plan{Intent: intent})
 	p.Kept = result.Undone.Kept
@@ -94,6 +96,17 @@ func (p *undoPage) preview(r *request) (*review, error) {
 		return &p.review, refusal
 	}
 	return &p.review, p.warnOfRemoval(r)
+}
+
+// checkLaterChanges returns an error if the undo would not give people the mail that they had, because of a later change.
+func (p *undoPage) checkLaterChanges(r *request, dryRun service.Result) error {
+	if p.key == nil {
+		return r.desk().CheckUndo(r.Context(), p.index, dryRun)
+	}
+	if len(wholeChangeOf(r, dryRun.Reverted.In(r.Table))) > 1 {
+		return nil // One entry of a larger change is not meant to restore everything; see warnOfLargerChange.
+	}
+	return r.desk().CheckUndo(r.Context(), dryRun.Reverted.Index, dryRun)
 }
 
 // warnOfLargerChange adds a warning if the entry was written together with others that it may depend on. For example, the undo of only
@@ -157,8 +170,8 @@ func (p *undoPage) commit(r *request) (response, error) {
 func (p *undoPage) send(r *request, opts service.WriteOptions) (service.Result, error) {
 	return r.withQuorum(func(ctx context.Context) (service.Result, error) {
 		if p.key != nil {
-			return r.Session.UndoEntry(ctx, tables.UndoEntry{Table: r.Table, Key: p.key, Index: p.index}, opts)
+			return r.Session.UndoEntry(ctx, tables.UndoEntry{Table: r.Table, Key: p.key, Index: p.index, Amend: people.AmendDeparture}, opts)
 		}
-		return r.Session.Undo(ctx, tables.UndoChange{Index: p.index, KeepModified: true}, opts)
+		return r.Session.Undo(ctx, tables.UndoChange{Index: p.index, KeepModified: true, Amend: people.AmendDeparture}, opts)
 	})
 }

@@ -59,6 +59,7 @@ func (d *Desk) newDirectory(ctx context.Context, found domains.Site) *people.Dir
 		PastDeparture: func(alias api.Place) *people.PastDeparture {
 			return departures.find(ctx, alias)
 		},
+		EarlierItems: d.earlierItems,
 		Size: func(table string) int {
 			info, _ := state.TableInfo(table)
 			return info.Entries

@@ -68,6 +68,12 @@ func (d *Desk) holidayAlias(ctx context.Context, holiday Holiday) (tables.Edit, 
 	}
 	key := d.FoldKey(holiday.Table, []byte(holiday.Address))
 	table := d.decidingTable(ctx, holiday.Table, key)
+	// Without a copy, a forward for somebody who has left only gives their mail another successor.
+	if holiday.KeepCopy {
+		if err := d.CheckHolidayAddress(ctx, string(key)); err != nil {
+			return tables.Edit{}, err
+		}
+	}
 	usual, err := d.UsualAlias(ctx, table, key)
 	switch {
 	case err != nil:
@@ -87,6 +93,17 @@ func (d *Desk) holidayAlias(ctx context.Context, holiday Holiday) (tables.Edit, 
 		lists = append(usual.Values, holiday.To)
 	}
 	return tables.Edit{Table: table, Key: key, Value: joinRecipients(lists), Details: holiday.Details}, nil
+}
+
+// CheckHolidayAddress returns an error if a folded address is that of somebody who has left. A forward for it can keep no copy.
+func (d *Desk) CheckHolidayAddress(ctx context.Context, address string) error {
+	return d.WithPeople(ctx, func(directory *people.Directory) error {
+		if !directory.HasLeft(address) {
+			return nil
+		}
+		return api.Errorf(api.Refused, "the address %s has ended, so a holiday forward would bounce a copy of each message; "+
+			"to forward the mail of a person who has left, use “Departing user”", address)
+	})
 }
 
 // AliasTables returns the tables of virtual_alias_maps that the caller may read, in Postfix's order. After an error, none is known.

@@ -5,9 +5,11 @@ import (
 	"iter"
 	"slices"
 
+	"postraft/dict"
 	"postraft/fsm"
 	"postraft/ops/api"
 	"postraft/ops/helpdesk/people"
+	"postraft/ops/tables"
 	"postraft/ops/tables/changeset"
 )
 
@@ -44,6 +46,19 @@ func (d *Desk) RecordsAt(index uint64) ([]fsm.TableRecord, error) {
 	return visible, nil
 }
 
+// earlierItems implements people.Directory.EarlierItems.
+func (d *Desk) earlierItems(at api.Place) []dict.Item {
+	newestFirst, err := d.Changes(tables.Filter{Table: at.Table, Key: []byte(at.Key), NoCaches: true, Limit: maxSearchedRecords})
+	if err != nil {
+		return nil // For example, the caller may not read the history of this key.
+	}
+	var items []dict.Item
+	for _, record := range newestFirst {
+		items = append(items, record.OldItem())
+	}
+	return items
+}
+
 // PastChange prepares the records of one change, as RecordsAt returns them, for the question whether it was an arrival, a departure or a
 // change of name. The result has no entries for a change that can be none of them, such as an import or an undo.
 func (d *Desk) PastChange(ctx context.Context, records []fsm.TableRecord) people.PastChange {
@@ -53,6 +68,24 @@ func (d *Desk) PastChange(ctx context.Context, records []fsm.TableRecord) people
 	if len(records) > maxDraftEntries || slices.ContainsFunc(records, isOtherKind) {
 		return people.PastChange{}
 	}
+	return d.pastChangeOf(ctx, records)
+}
+
+// UndoneChange is PastChange for the change that an undo has reverted. The result has no entries if the records are not those of an undo.
+func (d *Desk) UndoneChange(ctx context.Context, records []fsm.TableRecord) people.PastChange {
+	isOtherKind := func(record fsm.TableRecord) bool { return record.Way != fsm.WayUndo || record.Whole }
+	if len(records) > maxDraftEntries || slices.ContainsFunc(records, isOtherKind) {
+		return people.PastChange{}
+	}
+	change := d.pastChangeOf(ctx, records)
+	for i, entry := range change.Entries {
+		change.Entries[i].Before = entry.After
+		change.Entries[i].After = entry.Before
+	}
+	return change
+}
+
+func (d *Desk) pastChangeOf(ctx context.Context, records []fsm.TableRecord) people.PastChange {
 	roles := d.Roles(ctx)
 	change := people.PastChange{MayBeIncomplete: d.rights.IsRestricted()}
 	byTable := map[string]people.ChangedEntry{} // with only the fields that describe the table

@@ -7,7 +7,10 @@ import (
 	"postraft/ops/api"
 )
 
-const membershipPath = "/person/lists"
+const (
+	membershipPath = "/person/lists"
+	notAList       = "and not a list" // is part of the refusal to join a person
+)
 
 // TestConsole_LastMember ensures that the only member of a list stays on it, and that the page says why and offers to delete the list.
 func TestConsole_LastMember(t *testing.T) {
@@ -105,7 +108,7 @@ func testConsoleSearchTellsPeopleFromLists(t *testing.T) {
 	r.shows(true, "No person or list", "/search?q=nobody@example.com")
 }
 
-// TestConsole_PersonAsList ensures that every caller is asked before somebody joins a person whose mailbox is elsewhere, or her alias.
+// TestConsole_PersonAsList ensures that no caller can join a person whose mailbox is elsewhere, and that each is asked about her alias.
 func TestConsole_PersonAsList(t *testing.T) {
 	simulate(t, testConsolePersonAsList)
 }
@@ -121,12 +124,13 @@ func testConsolePersonAsList(t *testing.T) {
 		r.as(local, api.Token{Name: "delegate", Write: true, Domains: []string{"example.com"}}),
 		r.as(local, api.Token{Name: "limited", Write: true, Tables: []string{"aliases"}}),
 	} {
-		for _, list := range []string{"jane@example.com", "sunny@example.com"} {
-			caller.send(422, warning, membershipPath, "address", "dave@example.com", "list", list)
-			caller.send(422, warning, membershipPath, "address", "bob@example.com", "list", list, "from_list", "on")
+		for list, want := range map[string]string{"jane@example.com": notAList, "sunny@example.com": warning} {
+			caller.send(422, want, membershipPath, "address", "dave@example.com", "list", list)
+			caller.send(422, want, membershipPath, "address", "bob@example.com", "list", list, "from_list", "on")
 		}
 	}
-	r.send(200, warning, "/arrival", "address", "kim@example.com", "lists", "jane@example.com")
+	r.send(422, notAList, "/arrival", "address", "kim@example.com", "lists", "jane@example.com")
+	r.send(200, warning, "/arrival", "address", "kim@example.com", "lists", "sunny@example.com")
 	r.hasValue("aliases", "jane@example.com", "u17@far.example")
 }
 
@@ -140,7 +144,62 @@ func testConsolePersonAsListUntraced(t *testing.T) {
 	r.put("aliases", "jane@example.com", "u17@far.example")
 	r.put("hidden", "u17@far.example", "u17@store.example")
 	r.put("hidden", "bob@example.com", "bob@store.example")
+	r.put("aliases", "sunny@example.com", "jane@example.com")
 	limited := r.as(local, api.Token{Name: "limited", Write: true, Tables: []string{"aliases"}})
-	fields := []string{"address", "bob@example.com", "list", "jane@example.com"}
-	limited.send(422, "bob@example.com would get the mail for jane@example.com", membershipPath, fields...)
+	fields := []string{"address", "bob@example.com", "list", "sunny@example.com"}
+	limited.send(422, "bob@example.com would get the mail for sunny@example.com", membershipPath, fields...)
+}
+
+// TestConsole_PersonWithEntryIsNoList ensures that nobody joins a person, whichever kind of alias that person has.
+func TestConsole_PersonWithEntryIsNoList(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		r := newTwinDesk(t)
+		r.put("recipients", "support@example.com", "OK")
+		r.put("aliases", "eve@example.com", "eve@example.com, home@far.example")
+		r.put("aliases", "jane@example.com", "u17@far.example")
+		r.put("aliases", "kim@example.com", "u18@far.example")
+		for _, address := range []string{"dora@example.com", "jane@example.com", "support@example.com"} {
+			r.save(forwardPath, "address", address, "to", anna, "until", "7d", "keep_copy", "on")
+		}
+		r.save("/departure", "address", "kim@example.com", "outcome", "forward", "successor", anna, "until", "7d")
+		r.wants(200, "", "PUT", entryPath("aliases", "kim@example.com"), `{"value":"`+anna+`, eve@example.com","expires":"7d","note":"Departure of kim@example.com"}`)
+
+		for _, user := range []string{"dora", "jane", "support", "eve", "carl", "kim"} {
+			r.send(422, notAList, membershipPath, "address", colleague, "list", user+"@example.com")
+		}
+	})
+}
+
+// TestConsole_ListWithOneExternalMember ensures that a list stays a list, however it has lost its other members.
+func TestConsole_ListWithOneExternalMember(t *testing.T) {
+	t.Parallel()
+	const list, guest = "chess@example.com", "guest@far.example"
+	for name, shrink := range map[string]func(*remote){
+		"a member leaves":  func(r *remote) { r.save(membershipPath, "address", anna, "list", list, "leave", "aliases") },
+		"a member departs": func(r *remote) { r.save("/departure", "address", anna, "outcome", "reject") },
+		"an edit":          func(r *remote) { r.put("aliases", list, guest) },
+	} {
+		simulateSubtest(t, name, func(t *testing.T) {
+			_, r := newSiteDesk(t)
+			r.put("aliases", list, anna+", "+guest)
+			shrink(r)
+			r.shows(true, "Members of this list", "/person?address="+list)
+			r.shows(true, "<span>List</span>", "/search?q=chess")
+			r.shows(false, "chess", "/persons")
+			r.send(303, "Saved.", membershipPath, "address", colleague, "list", list, "from_list", "on")
+		})
+	}
+}
+
+// TestConsole_PersonWithOneExternalMailbox ensures that a person stays a person after a second recipient has come and gone.
+func TestConsole_PersonWithOneExternalMailbox(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		_, r := newSiteDesk(t)
+		for _, recipients := range []string{"u17@far.example", "u17@far.example, " + colleague, "u17@far.example"} {
+			r.put("aliases", "jane@example.com", recipients)
+		}
+		r.shows(true, "is leaving", "/person?address=jane@example.com")
+		r.put("aliases", "sales@example.com", "agent@far.example")
+		r.shows(true, "Members of this list", "/person?address=sales@example.com")
+	})
 }

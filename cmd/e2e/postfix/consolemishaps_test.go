@@ -26,6 +26,9 @@ func (d desk) mishaps() []task {
 		{name: "end-departure", do: d.endDeparture},
 		{name: "person-as-list", do: d.mistakePersonForList},
 		{name: "undo-departure", do: d.undoDeparture},
+		{name: "corrected-departure", do: d.undoCorrectedDeparture},
+		{name: "shrunk-list", do: d.shrinkList},
+		{name: "two-tabs", do: d.editTokenTwice},
 		{name: "balancer", do: d.useBalancer},
 	}
 }
@@ -52,16 +55,18 @@ func (d desk) endDeparture() {
 	}
 }
 
-// mistakePersonForList enters a person's address and her alias where a list belongs.
+// mistakePersonForList enters the address of a person on holiday, and her alias, where a list belongs.
 func (d desk) mistakePersonForList() {
 	const warning = "Somebody gains mail that may not be meant for them"
 	d.open("/arrival").keys("Address", "jane@alias.test").keys("Deliver to", "u8@corp.test").keys("Other addresses", "sunny@alias.test")
 	d.press("Preview changes").press("Add jane")
-	for _, list := range []string{"jane@alias.test", "sunny@alias.test"} {
-		d.open("/person?address=bob@alias.test").keys("Add to a list", list).leadsTo(chromedp.KeyEvent(kb.Enter)).wants(warning)
+	d.relay.Must("", "put", "virtual", "jane@alias.test", "u8@corp.test, eve@corp.test", "--expires", "7d")
+	for list, want := range map[string]string{"jane@alias.test": "is a person's, and not a list", "sunny@alias.test": warning} {
+		d.open("/person?address=bob@alias.test").keys("Add to a list", list).leadsTo(chromedp.KeyEvent(kb.Enter)).wants(want)
 		d.open("/arrival").keys("Address", "dave@alias.test").keys("Deliver to", "dave@corp.test").keys("Lists", list)
-		d.press("Preview changes").wants(warning)
+		d.press("Preview changes").wants(want)
 	}
+	d.relay.Must("", "delete", "virtual", "jane@alias.test", "--temporary")
 	d.postfixGets("jane", "u8@corp.test")
 	d.postfixGets("sunny", "jane@alias.test")
 }
@@ -84,6 +89,52 @@ func (d desk) undoDeparture() {
 	d.kimWrites("sales", "ann@corp.test, eve@corp.test")
 	d.press("Undo").press("Undo the rest").wants("Undone.", address+" has not rejoined sales@alias.test.")
 	d.postfixGets("info", "ann@corp.test, "+address)
+}
+
+// undoCorrectedDeparture records a departure after a typing error, changes its end date in another time zone, and undoes the departure.
+func (d desk) undoCorrectedDeparture() {
+	name := []string{"rita", "rosa", "rhea", "ruth"}[d.round]
+	address := name + "@alias.test"
+	mailbox := name + "@corp.test"
+	aliases := address + " " + mailbox + "\nsunshine@alias.test " + address + "\nsales@alias.test ann@corp.test, " + address + "\n"
+	d.relay.Must(aliases, "table", "import", "virtual", "-", "--merge")
+
+	typo := "x" + address
+	d.open("/departure").keys("Address", typo).keys("Reject it", kb.ArrowDown).keys("Successor", "erin@corp.test")
+	d.keys("Last day", "01012099").keys("Time zone", "Asia/Tok").press("Preview changes").wants("There is no mailbox or alias " + typo)
+	d.add("Address", strings.Repeat(kb.Backspace, len(typo))+address).press("Preview changes")
+	d.keys("End the addresses that are not handed over", " ").press("Remove " + name)
+	d.wants("Saved.", "1 Jan 2099, 23:59 in Asia/Tokyo").lacks("Holiday forward")
+
+	erase := strings.Repeat(kb.Backspace, len(time.DateTime))
+	d.press("Change the end date").lacks("Holiday forward").add("Expires", erase+"2098-06-15").press("Save")
+	d.wants("15 Jun 2098, 23:59 in Asia/Tokyo", "help-desk changed the end date of 2 forwards")
+
+	d.press("Undo: help-desk recorded that "+address).press("Undo the change").wants("Undone.", "help-desk undid the departure of "+address)
+	d.postfixGets(name, mailbox)
+	d.postfixGets("sunshine", address)
+	d.postfixGets("sales", "ann@corp.test, "+address)
+
+	// The other tasks enter their dates in the relay's time zone.
+	d.must(chromedp.Call(d.ctx, network.DeleteCookies, network.DeleteCookiesParams{Name: "__Host-postraft-zone", URL: d.url}))
+}
+
+// shrinkList removes all but an external member from a list, and adds another one.
+func (d desk) shrinkList() {
+	d.relay.Must("", "put", "virtual", "chess@alias.test", "bob@alias.test, guest@corp.test")
+	d.open("/person?address=chess@alias.test").press("Remove bob@").wants("Saved.", "Members of this list").lacks("is leaving")
+	d.keys("Add a member", "eve@corp.test").leadsTo(chromedp.KeyEvent(kb.Enter)).wants("Saved.")
+	d.postfixGets("chess", "guest@corp.test, eve@corp.test")
+}
+
+// editTokenTwice saves the form of a token that has lost a right since the form was opened.
+func (d desk) editTokenTwice() {
+	d.relay.Must("", "token", "create", "temp", "--write")
+	d.open("/people/edit?name=temp").keys("Only these domains", "shop.test")
+	d.relay.Must("", "token", "set", "temp", "--write=false")
+	d.press("Save rights").wants("somebody else has changed this token", "Current version temp may only read")
+	d.press("Keep this version").wants("may only read all tables").lacks("shop.test")
+	d.relay.Must("", "token", "revoke", "temp")
 }
 
 // A slowBalancer sends each request to the next of some relays, as nginx does. It can withhold a reply until the browser gives up.

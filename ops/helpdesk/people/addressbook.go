@@ -28,6 +28,7 @@ func (b directoryBook) lookUp(address string) addressInfo {
 		hasAlias:       hop.HasOwnAlias(),
 		hasMailbox:     hop.Mailbox == route.MailboxListed,
 		mayHaveMailbox: hop.Mailbox != route.MailboxAbsent,
+		isShrunkList:   len(hop.Next) == 1 && !isMailbox(hop) && b.directory.hasShrunkToOne(address),
 	}
 }
 

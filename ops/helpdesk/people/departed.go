@@ -14,6 +14,8 @@ import (
 	"slices"
 	"strings"
 
+	"postraft/dict"
+	"postraft/fsm"
 	"postraft/ops/api"
 )
 
@@ -131,6 +133,28 @@ func (d *Directory) departedPersonOf(alias Entry) string {
 		return departure.Address
 	}
 	return ""
+}
+
+// AmendDeparture is the tables.Amender for the forwards of a departure. Whoever changes their end date or their successor, or ends them
+// early, only corrects the departure. So its undo reverts the forward as it is now. Otherwise the successor would keep the person's mail.
+func AmendDeparture(earlier fsm.Change, current dict.Item) fsm.Change {
+	written := earlier.NewItem()
+	if !startsDepartureForward(earlier.OldItem(), written) {
+		return earlier
+	}
+	keepsNote := current.Temporary.Note == written.Temporary.Note
+	keepsSuccessor := bytes.Equal(current.Temporary.Value, written.Temporary.Value)
+	if current.IsTemporary() && !keepsNote && !keepsSuccessor {
+		return earlier // This is somebody else's forward.
+	}
+	written.Temporary = current.Temporary
+	written.Expires = current.Expires
+	return fsm.NewChange(earlier.Key, earlier.OldItem(), written)
+}
+
+// startsDepartureForward reports whether the change of an alias gives it the forward of a departure, which it did not have before.
+func startsDepartureForward(before, after dict.Item) bool {
+	return addressInDepartureNote(after.Temporary.Note) != "" && before.Temporary.Note != after.Temporary.Note
 }
 
 // addressInDepartureNote returns the address in a note that a departure has written. It returns "" for a note that a person has

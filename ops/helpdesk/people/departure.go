@@ -70,6 +70,10 @@ func (e Departure) Plan(d *Directory) (Plan, error) {
 	// A second departure corrects the first for all addresses.
 	e.SamePerson = distinct(e.SamePerson, d.otherForwardedAddresses(e.Address))
 	p := departurePlanner{planner: d.newPlanner(), Departure: e, person: d.Find(e.Address, e.SamePerson...)}
+	// A token can outlive all entries of its owner. Its name is checked later, so the address is then no typing error.
+	if d.isUnknown(p.person) && len(e.RevokeTokens) == 0 {
+		return Plan{}, errUnknownAddress(entered)
+	}
 	if err := p.decideHandOver(); err != nil {
 		return Plan{}, err
 	}

@@ -55,6 +55,10 @@ type Directory struct {
 	// the history does not tell.
 	PastDeparture func(alias api.Place) *PastDeparture
 
+	// EarlierItems returns what an entry has been before each of its latest changes, newest first. The zero Item stands for no entry.
+	// The history has a limited size, so a missing item proves nothing.
+	EarlierItems func(at api.Place) []dict.Item
+
 	// Tracer returns a tracer for a version of the tables. It is nil if no relay has Postfix.
 	Tracer func(Version) route.Tracer
 

@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"postraft/dict"
-	"postraft/dict/mailaddr"
 	"postraft/ops/api"
 	"postraft/ops/helpdesk/domains"
 )
@@ -18,33 +17,6 @@ const maxNestedLists = 100
 // IsInUse reports whether an address has a mailbox or an alias, even a temporary one.
 func (d *Directory) IsInUse(address string) bool {
 	return d.isInUse(Draft(nil).Current, d.hop(Draft(nil).Current, address))
-}
-
-// Members returns the permanent members of a list, or the current ones if the whole list expires. It returns nil for the address of
-// a person, even if that has several recipients.
-func (d *Directory) Members(address string) []string {
-	hop := d.permanentHop(address)
-	if !hop.HasOwnAlias() {
-		hop = d.hop(Draft(nil).Current, address)
-		// A temporary alias with one recipient is the forward of somebody who is away or has left.
-		if len(hop.Next) == 1 {
-			return nil
-		}
-	}
-	if hop.Address != address || !hop.HasOwnAlias() || isMailbox(hop) {
-		return nil
-	}
-	// A list may shrink to one member. A single recipient in another domain is rather a person's mailbox there.
-	if len(hop.Next) == 1 && mailaddr.Domain(hop.Next[0]) != mailaddr.Domain(address) {
-		return nil
-	}
-	// The alias "anna.berg@ ab@store.example, anna@private.example" has her name among its recipients, and no colleague.
-	isOwnName := func(member string) bool { return isSimilarName(address, member) }
-	isColleague := func(member string) bool { return !isOwnName(member) && d.isHosted(mailaddr.Domain(member)) }
-	if slices.ContainsFunc(hop.Next, isOwnName) && !slices.ContainsFunc(hop.Next, isColleague) {
-		return nil
-	}
-	return hop.Next
 }
 
 // A Joining adds a person to an existing list.
@@ -87,6 +59,10 @@ func (p *planner) join(address, member string) error {
 	entries := p.entriesFor(slices.Concat(p.Tables[domains.AliasMaps], p.ListTables), address)
 	if len(entries) == 0 || !p.Writable(entries[0].Table) {
 		return api.Errorf(api.BadData, "there is no list %s that you may change; check its spelling", address)
+	}
+	if p.belongsToPerson(address) {
+		return api.Errorf(api.BadData, "the address %s is a person's, and not a list; check its spelling, or edit its entry to give "+
+			"somebody else that person's mail", address)
 	}
 	list := entries[0]
 	p.set(list.Place, withValues(list.Item, joined(list.Permanent), joined(list.Temporary)))

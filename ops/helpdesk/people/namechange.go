@@ -95,7 +95,7 @@ func (p *namePlanner) claimNewAddress() error {
 		// A directory has renamed the mailbox already, and the aliases have to follow.
 		p.remark("The mailbox " + p.to + " already exists. Make sure that it is this person's.")
 	case isGone, isOnlyExtension:
-		return api.Errorf(api.NotFound, "there is no mailbox or alias %s; check its spelling", p.from)
+		return errUnknownAddress(p.from)
 	case slices.Contains(p.person.owners.roots, p.to):
 		// Both addresses name the same mailbox, as in an alias domain.
 		return p.errInUse(p.to)

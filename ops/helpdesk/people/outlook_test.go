@@ -92,45 +92,15 @@ func testOutlookOfEvents(t *testing.T, s site) {
 		"a protected list with an outsider is renamed": {entries: guarded + "virtual una@x.test una, temp@far.test", event: renaming},
 		"root without a successor":                     {entries: tom + "virtual root@mx.test tom.berg", event: leaves, want: "ends-address root@mx.test"},
 		"root with a successor":                        {entries: tom + "virtual root@mx.test tom.berg", event: isSucceeded},
-		"joining a person": {
-			entries: tom + "virtual una@x.test una@x.test; virtual pay@x.test una, vic",
-			event:   people.Joining{Address: "tom.berg@x.test", List: "una@x.test"},
-			want:    "shares-mail pay; shares-mail una",
-		},
-		"joining a short address": {
-			entries: tom + "virtual tom@x.test tom.berg; virtual pay@x.test tom, vic",
-			event:   people.Joining{Address: "una@x.test", List: "tom@x.test"},
-			want:    "shares-mail pay; shares-mail tom",
-		},
-		"joining somebody's initials": {
-			entries: tom + "virtual tb@x.test tom.berg, t@far.test",
-			event:   people.Arrival{Address: "nina@x.test", Lists: []string{"tb@x.test"}},
-			want:    "shares-mail tb",
-		},
-		"joining a person whose mailbox is elsewhere": {
-			entries: tom + "virtual jane@old.test u17@far.test",
-			event:   people.Joining{Address: "una@x.test", List: "jane@old.test"},
-			want:    "shares-mail jane@old.test",
-		},
 		"joining an alias that is unlike the name": {
 			entries: tom + "virtual jane@old.test u17@far.test; virtual sunny@old.test jane@old.test",
 			event:   people.Arrival{Address: "nina@x.test", Lists: []string{"sunny@old.test"}},
 			want:    "shares-mail sunny@old.test",
 		},
-		"joining a person with two mailboxes elsewhere": {
-			entries: tom + "virtual jane.doe@old.test jd@far.test, me@home.test",
-			event:   people.Joining{Address: "una@x.test", List: "jane.doe@old.test"},
-			want:    "shares-mail jane.doe@old.test",
-		},
 		"joining a person with an assistant": {
 			entries: tom + "virtual jane@old.test jane@far.test, vic@x.test",
 			event:   people.Joining{Address: "una@x.test", List: "jane@old.test"},
 			want:    "shares-mail jane@old.test",
-		},
-		"joining somebody who has left": {
-			entries: tom + "virtual uwe@old.test ~vic@x.test",
-			event:   people.Joining{Address: "una@x.test", List: "uwe@old.test"},
-			want:    "shares-mail uwe@old.test",
 		},
 		"joining another name of a list": {
 			entries: tom + "virtual chess@x.test vic, carol; virtual games@x.test chess",

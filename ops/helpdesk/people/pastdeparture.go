@@ -37,9 +37,11 @@ type PastDeparture struct {
 	MovedTo string
 }
 
-// Departure returns the departure that the change shows, or nil. A single entry shows none, because any form could have written it.
+// Departure returns the departure that the change shows, or nil. Any form could have written a single entry, so that shows one only by
+// its note.
 func (c PastChange) Departure() *PastDeparture {
-	if len(c.Entries) < 2 || slices.ContainsFunc(c.Entries, ChangedEntry.addsMailbox) {
+	hasNote := slices.ContainsFunc(c.Entries, func(entry ChangedEntry) bool { return startsDepartureForward(entry.Before, entry.After) })
+	if len(c.Entries) < 2 && !hasNote || slices.ContainsFunc(c.Entries, ChangedEntry.addsMailbox) {
 		return nil
 	}
 	retired := findRetirements(c.Entries)

@@ -5,6 +5,7 @@ package people
 //
 //	rule   address   recipients                   guess      reason
 //	1      sales@    jane@                        list       It has the name of a group, and keeps no copy in a mailbox of its own.
+//	1      crew@     jane@                        list       The history shows that its other members have left.
 //	2      jane@     (no alias)                   personal   It is a plain mailbox.
 //	3      joe@      tom@, until 1 May            personal   It only has a temporary forward, as after a departure.
 //	4      jane@     jane@provider.example        personal   It leads to one recipient.
@@ -28,6 +29,7 @@ type addressInfo struct {
 	hasAlias       bool // a catch-all does not count
 	hasMailbox     bool // for certain
 	mayHaveMailbox bool // also true if the table of mailboxes cannot be read
+	isShrunkList   bool // the history shows that all members but one have left
 }
 
 // keepsCopy reports whether the alias lists its own address, so that Postfix also delivers to the mailbox.
@@ -56,6 +58,8 @@ func seemsPersonal(book addressBook, address string) bool {
 	switch {
 	case hasGroupName(address): // rule 1
 		return info.keepsCopy()
+	case info.isShrunkList: // rule 1
+		return false
 	case info.hasAlias: // rules 4 and 5
 		return seemsPersonalAlias(book, address)
 	case info.mayHaveMailbox: // rule 2

@@ -10,7 +10,7 @@ import (
 
 // Postfix has no table of people, so this file derives one. An address is a person's if it has a mailbox, if it is an alias that keeps a
 // copy for itself, or if it is an alias whose only recipient is outside the site, as "ann@example.com ann@provider.example" is. An alias
-// for a hosted address is a nickname, and one with several recipients is a list.
+// for a hosted address is a nickname, and one with several recipients is a list. A list stays one when only an external member is left.
 
 // Roster returns up to limit people whose address follows the given one, which may be empty. They are sorted, each with the entry that
 // makes them a person.
@@ -32,7 +32,10 @@ func (d *Directory) Roster(after string, limit int) []Entry {
 		// An alias such as "ann@example.com ann" delivers to the account of the same name.
 		domain := mailaddr.Domain(recipients[0])
 		isSameUser := mailaddr.LocalPart(recipients[0]) == mailaddr.LocalPart(address)
-		return domain != "" && !isHosted[domain] || isSameUser && (domain == "" || domain == d.LocalDomain)
+		if domain != "" && !isHosted[domain] {
+			return !hasGroupName(address) && !d.hasShrunkToOne(address)
+		}
+		return isSameUser && (domain == "" || domain == d.LocalDomain)
 	}
 
 	var found []Entry
