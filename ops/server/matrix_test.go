@@ -409,7 +409,7 @@ func (m *matrix) sessionFor(caller string, row matrixRow) string {
 // reset gives the tables the content and the last change that the rows expect.
 func (m *matrix) reset() {
 	opstest.Import(m.t, m.node, "virtual", opstest.Pairs("a@my.org", "a@y.org"))
-	opstest.Execute(m.t, m.node, &tables.WriteEntry{Table: "virtual", Key: []byte("a@my.org"), Value: []byte("b@y.org")})
+	opstest.Execute(m.t, m.node, &tables.WriteEntry{Table: "virtual", Key: []byte("a@my.org"), Value: []byte("b@y.org, c@y.org")})
 	opstest.Import(m.t, m.node, "m", opstest.Pairs("a@my.org", "REJECT old", "b@other.org", "REJECT"))
 	m.before = m.node.FSM().State().Index
 	m.index = opstest.Execute(m.t, m.node, &tables.WriteEntry{Table: "m", Key: []byte("a@my.org"), Value: []byte("REJECT")}).Index

@@ -122,11 +122,11 @@ func (c undoCheck) restoredMembers() []string {
 	return members
 }
 
-// hasNewOwner reports whether an address has ended since the change, and has last been started again by something other than an undo.
+// hasNewOwner reports whether an address has ended since the change, and is live because somebody has given it out again.
 func (c undoCheck) hasNewOwner(address string) bool {
 	for _, later := range c.LaterChanges(address) {
 		if !c.isLive(later.Before.permanent, address) && c.isLive(later.After.permanent, address) {
-			return later.IsDirect
+			return later.IsDirect && c.isLive(permanentValue, address)
 		}
 	}
 	return false
