@@ -139,11 +139,8 @@ func (s *site) run(rounds int) {
 			victim.Agent.Kill()
 			victim.Agent.Start()
 			awaitAgents(s.relays)
-		case 5: // The next edits, which may be reverts, come before the disk has room again.
-			free := last.fillDisk()
-			s.changeFiles()
-			s.finishRound()
-			s.changeFiles()
+		case 5:
+			free := last.editOnFullDisk(s.changeFiles)
 			free()
 		default:
 			s.changeFiles()

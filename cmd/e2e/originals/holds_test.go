@@ -154,14 +154,9 @@ func addCommandAlias(f, _ *files) {
 // revertOnFullDisk would lose the revert if the agent committed an edit that it cannot store.
 func revertOnFullDisk(_, f *files) {
 	original := f.text
-	free := f.relay.fillDisk()
-	f.edit(f.numbered(5).without(f.key(1)))
-	held := f.merge().Held
+	free := f.relay.editOnFullDisk(func() { f.edit(f.numbered(5).without(f.key(1))) })
 	f.edit(original)
 	free()
-	if held == nil || held.Reason != api.HeldRefused {
-		f.t.Errorf("on a full disk, the hold is %+v", held)
-	}
 	f.wantMerged(original)
 	f.wantEditMerged(f.numbered(5))
 }

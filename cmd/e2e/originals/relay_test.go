@@ -153,11 +153,19 @@ func (r *relay) backdateMainCF() {
 	r.Write("main.cf", r.Read("main.cf"))
 }
 
-// fillDisk leaves the agent no room for new files, until the result is called. The Raft log has reserved its room, and still takes writes.
-func (r *relay) fillDisk() (free func()) {
+// editOnFullDisk fills the agent's disk, makes some edits, and lets the agent try to merge them. The disk stays full until the result is
+// called. The Raft log takes writes only as long as its reserved room lasts, so the attempt may also fail for lack of a quorum.
+func (r *relay) editOnFullDisk(edit func()) (free func()) {
 	filler := filepath.Join(r.disk, "filler")
 	testkit.FillDisk(r.t, filler)
-	return func() { kit.Must(r.t, os.Remove(filler)) }
+	edit()
+	if _, err := r.admin.MergeFiles(r.t.Context(), api.MergeRequest{}); err != nil {
+		r.t.Logf("on the full disk: %v", err)
+	}
+	return func() {
+		kit.Must(r.t, os.Remove(filler))
+		r.mergeFiles(api.MergeRequest{}) // This waits until the log takes writes again.
+	}
 }
 
 // mergeFiles sends the request of "postraft merge". A busy machine can cause an election, during which the agent refuses it.
