@@ -44,7 +44,7 @@ func mergeVersion(t *plan.Table, file fileVersions, inTable *packed.Table) *pack
 		OldText:   file.oldText,
 	})
 	readText := func() *packed.Table { return cmp.Or(file.text, new(packed.Table)) }
-	if result.Hold(filemerge.Surroundings{ReadText: readText}) != "" {
+	if result.Hold(filemerge.Evidence{ReadText: readText}) != "" {
 		return withAdditions(file, inTable)
 	}
 	return result.Entries
