@@ -49,7 +49,7 @@ func TestRecordedEdits(t *testing.T) {
 func (r *mailRelay) restoreFileTimes() {
 	originals, err := adoptedfile.Store(r.Agent.Path("data")).Originals()
 	kit.Must(r.t, err)
-	seen := originals[0].Seen.Stats
+	seen := originals[0].LastSeen.Stats
 	kit.Must(r.t, os.Chtimes(r.File("virtual"), time.Time{}, time.Unix(0, seen.Text.Modified)))
 	kit.Must(r.t, os.Chtimes(r.File("virtual.db"), time.Time{}, time.Unix(0, seen.Database.Modified)))
 }
