@@ -4,11 +4,13 @@ package originals
 // started unless a test sends mail.
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
+	"syscall"
 	"testing"
 
 	"postraft/cmd/internal/kit"
@@ -38,6 +40,8 @@ relay_domains = relay.test
 smtp_sasl_auth_enable = yes
 `
 
+const diskSize = 64 << 20
+
 // A relay is a kit.Relay with the original files of its tables.
 type relay struct {
 	*kit.Relay
@@ -58,7 +62,7 @@ func newRelays(t *testing.T, count int) []*relay {
 		if i == 0 {
 			agent.RunAs("nobody")
 		} else {
-			r.disk = testkit.SmallDisk(t, 100<<20)
+			r.disk = testkit.SmallDisk(t, diskSize)
 			agent.Args = append(agent.Args, "--data-dir", filepath.Join(r.disk, "data"))
 		}
 		relays = append(relays, r)
@@ -157,7 +161,7 @@ func (r *relay) backdateMainCF() {
 // called. The Raft log takes writes only as long as its reserved room lasts, so the attempt may also fail for lack of a quorum.
 func (r *relay) editOnFullDisk(edit func()) (free func()) {
 	filler := filepath.Join(r.disk, "filler")
-	testkit.FillDisk(r.t, filler)
+	fill(r.t, filler)
 	edit()
 	if _, err := r.admin.MergeFiles(r.t.Context(), api.MergeRequest{}); err != nil {
 		r.t.Logf("on the full disk: %v", err)
@@ -165,6 +169,13 @@ func (r *relay) editOnFullDisk(edit func()) (free func()) {
 	return func() {
 		kit.Must(r.t, os.Remove(filler))
 		r.mergeFiles(api.MergeRequest{}) // This waits until the log takes writes again.
+	}
+}
+
+// fill writes a file until the disk is full. testkit.FillDisk would fail if the agent deleted a file at the same time.
+func fill(t *testing.T, path string) {
+	if err := os.WriteFile(path, make([]byte, diskSize), privateMode); !errors.Is(err, syscall.ENOSPC) {
+		t.Fatalf("fill the disk: %v", err)
 	}
 }
 
