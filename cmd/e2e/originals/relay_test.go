@@ -12,6 +12,7 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"postraft/cmd/internal/kit"
 	"postraft/dict/base/testkit"
@@ -163,7 +164,8 @@ func (r *relay) editOnFullDisk(edit func()) (free func()) {
 	filler := filepath.Join(r.disk, "filler")
 	fill(r.t, filler)
 	edit()
-	if _, err := r.admin.MergeFiles(r.t.Context(), api.MergeRequest{}); err != nil {
+	const patience = 5 * time.Second // A write that has begun waits for the disk. No check depends on the outcome.
+	if _, err := r.admin.WithTimeout(patience).MergeFiles(r.t.Context(), api.MergeRequest{}); err != nil {
 		r.t.Logf("on the full disk: %v", err)
 	}
 	return func() {
