@@ -8,10 +8,12 @@ package tables
 //	bob ...    ann ...
 //	           bob ...     This entry has lost its note, although nobody has edited it.
 //
-// That must not conflict with a note that somebody has given the entry in the table. This file recognizes such a move.
+// If somebody has given bob a note in the table meanwhile, an apply would see two edits of one note, and report a conflict. This file
+// recognizes that the heading has only moved, so that the apply keeps the note of the table.
+//
+// Invariant: a comment counts as moved only if another entry of the file has gained what this one has lost, and the other way round.
 
 import (
-	"slices"
 	"strings"
 
 	"postraft/dict"
@@ -25,7 +27,7 @@ type noteEdit struct {
 }
 
 // noteEditOf compares the notes of two versions of an entry. Adjacent comments are joined into one note, so a heading may be only its
-// beginning.
+// beginning: from "Sales part-time" to "part-time", the entry has lost "Sales".
 func noteEditOf(before, after dict.Item) noteEdit {
 	oldNote := before.Permanent.Note
 	newNote := after.Permanent.Note
@@ -51,9 +53,23 @@ func noteEditsBetween(oldFile, newFile *fsm.Table) []noteEdit {
 
 // hasOnlyMoved reports whether another entry has gained the comment that an edit loses, and has lost the one that it gains.
 func hasOnlyMoved(edit noteEdit, all []noteEdit) bool {
-	isGainedElsewhere := slices.ContainsFunc(all, func(other noteEdit) bool { return other != edit && beginsWith(other.gained, edit.lost) })
-	isLostElsewhere := slices.ContainsFunc(all, func(other noteEdit) bool { return other != edit && beginsWith(other.lost, edit.gained) })
-	return (edit.lost == "" || isGainedElsewhere) && (edit.gained == "" || isLostElsewhere)
+	isLossExplained := edit.lost == ""
+	isGainExplained := edit.gained == ""
+	for _, other := range all {
+		if other == edit {
+			continue
+		}
+		if beginsWith(other.gained, edit.lost) {
+			isLossExplained = true
+		}
+		if beginsWith(other.lost, edit.gained) {
+			isGainExplained = true
+		}
+		if isLossExplained && isGainExplained {
+			break
+		}
+	}
+	return isLossExplained && isGainExplained
 }
 
 // beginsWith reports whether a note begins with the whole words of a comment.

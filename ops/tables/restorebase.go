@@ -1,7 +1,10 @@
 package tables
 
-// "postraft apply" writes only what its file has changed since the base, which is the last applied file. A restore that left the base as
-// it is would look like a change of others, and the next apply would keep it. So a restore also brings back the base of its version:
+// "postraft apply" deploys a file to a table. It remembers that file as the table's base, and next time writes only what the file has
+// changed since. Any other difference between the base and the table counts as somebody's direct edit, which an apply keeps.
+//
+// If a restore changed only the table, it would count as a direct edit too, and applying the file again would do nothing. So a restore
+// also restores the base. For a key whose value is ann or bob:
 //
 //	                                 base   table
 //	a backup is saved                ann    ann
@@ -9,8 +12,9 @@ package tables
 //	the backup is restored           ann    ann
 //	the same file is applied again   bob    bob
 //
-// A snapshot file has that base. For a version from the history, restorebasehistory.go computes it. Like an apply, a restore stores a
-// delta (applydelta.go), so that its undo can bring back the base that it has replaced.
+// A snapshot file normally contains the base. For a version from the history, restorebasehistory.go computes it.
+//
+// Invariant: a restore that replaces a comparable base stores a delta (applydelta.go), from which its undo rebuilds that base.
 
 import (
 	"strings"
@@ -21,53 +25,76 @@ import (
 // restoredDigestPrefix begins the file digest of a base that a restore has written. It tells the delta of a restore from that of an apply.
 const restoredDigestPrefix = "restored:"
 
-// isDeltaOfRestore reports whether a restore has stored a delta.
+// isDeltaOfRestore reports whether a delta was stored by a restore, and not by an apply.
 func isDeltaOfRestore(delta fsm.BaseDelta) bool {
 	return strings.HasPrefix(delta.FileDigest, restoredDigestPrefix)
 }
 
-// canRestoreBase reports whether a table has a base that can be compared with a restored version. Either table may be nil.
-func canRestoreBase(current, restored *fsm.Table) bool {
+// beforeFirstApply is a Raft index that precedes every apply.
+const beforeFirstApply = 0
+
+// hasComparableBase reports whether the current table has a known base, and the same kind of keys as its restored version. Either table
+// may be nil.
+func hasComparableBase(current, restored *fsm.Table) bool {
 	return current.Base().IsKnown() && hasSameKindOfKeys(current, restored)
 }
 
-// planBaseFromSnapshot adds the base of a table that a snapshot file replaces to the plan.
-func (p *Plan) planBaseFromSnapshot(name string, saved *fsm.Table) error {
+// planBaseFromSnapshot plans the base of a table that is restored from a snapshot file.
+func (p *Plan) planBaseFromSnapshot(name string, restored *fsm.Table) error {
 	current := p.Peek(name)
-	switch {
-	case canRestoreBase(current, saved) && saved.Base().IsKnown():
-		return p.planRestoredBase(name, current, saved, storedBase(saved))
-	case canRestoreBase(current, saved):
-		// The snapshot is older than all applies of the table, or comes from a cluster that has had none.
-		return p.planRestoredBase(name, current, saved, p.baseAt(name, 0, current, saved))
-	case saved.Base().IsKnown() || (saved.Base() != nil && current.Base() == nil):
-		p.bases[name] = saved.Base()
+	if !hasComparableBase(current, restored) {
+		// For example, the table has been dropped, or has another type now. No delta can be computed, so the base is copied as it is.
+		if isBaseWorthCopying(current, restored) {
+			p.bases[name] = restored.Base()
+		}
+		return nil
 	}
-	return nil
+	if restored.Base().IsKnown() {
+		return p.planRestoredBase(name, current, restored, storedBase(restored))
+	}
+	// The snapshot is older than all applies of the table, or comes from a cluster that has had none.
+	return p.planRestoredBase(name, current, restored, p.baseAt(name, beforeFirstApply, current, restored))
 }
 
-// planBaseFromHistory adds the base of a table that is restored to its version at a Raft index to the plan.
+// isBaseWorthCopying reports whether the base in a snapshot file tells the next apply more than the base of the current table.
+func isBaseWorthCopying(current, restored *fsm.Table) bool {
+	if restored.Base().IsKnown() {
+		return true
+	}
+	// A base that has outgrown its size limit is unknown, but still has the digest of its file. That is better than no base at all.
+	hasOnlyDigest := restored.Base() != nil
+	return hasOnlyDigest && current.Base() == nil
+}
+
+// planBaseFromHistory plans the base of a table that is restored to its version at a Raft index.
 func (p *Plan) planBaseFromHistory(change *TableChange, index uint64, restored *fsm.Table) error {
 	if p.node.hasDomains() {
-		return nil // A caller who is limited to some domains cannot deploy a file, so their restore is a change of others.
+		return nil // A caller who is limited to some domains cannot deploy a file, so their restore counts as a direct edit.
 	}
 	name := change.Name
 	current := p.Peek(name)
-	if !change.needsCommit() || !canRestoreBase(current, restored) {
+	if !change.needsCommit() || !hasComparableBase(current, restored) {
 		return nil
 	}
-	// A base is stored as its difference from the table. So an entry that somebody adds meanwhile, and that the commit leaves in place,
-	// would become part of it.
-	if change.payload.Action != fsm.ActionRestore {
+	// A base is stored as its difference from the table. An entry that somebody adds between the plan and the commit would therefore
+	// count as part of the file, unless the commit replaces the whole table.
+	replacesWholeTable := change.payload.Action == fsm.ActionRestore
+	if !replacesWholeTable {
 		p.dependOnBaseInputs(name)
 	}
 	return p.planRestoredBase(name, current, restored, p.baseAt(name, index, current, restored))
 }
 
-// planRestoredBase adds a base to the plan. current and restored are the table before and after the commit.
+// planRestoredBase makes the commit store a base with a delta. current and restored are the table before and after the commit.
 func (p *Plan) planRestoredBase(name string, current, restored *fsm.Table, base appliedFile) error {
-	versions := fileMerge{oldTable: current, newTable: restored, oldBase: storedBase(current), newBase: base}
-	next, err := buildBase(versions, restoredDigestPrefix+base.table.Permanent().Digest().String(), p.state.Index)
+	versions := fileMerge{
+		oldTable: current,
+		newTable: restored,
+		oldBase:  storedBase(current),
+		newBase:  base,
+	}
+	fileDigest := restoredDigestPrefix + base.table.Permanent().Digest().String()
+	next, err := buildBase(versions, fileDigest, p.state.Index)
 	if err != nil {
 		return err
 	}

@@ -184,7 +184,7 @@ func (d *Directory) hop(version Version, address string) route.Hop {
 
 // permanentHop is hop for the stored tables without their temporary values. A holiday does not change whose address something is.
 func (d *Directory) permanentHop(address string) route.Hop {
-	return d.hop(permanentValue, address)
+	return d.hop(permanentVersion, address)
 }
 
 // tablesUsedAs returns the sorted hash tables of some parameters.

@@ -21,15 +21,15 @@ func (d *Directory) RejectsAfterExpiry(address string) bool {
 	// have been answered. Only the result of the last call counts.
 	var isRejected bool
 	d.Batch(func() {
-		postfixAfterExpiry := d.Tracer(permanentValue)
+		postfixAfterExpiry := d.Tracer(permanentVersion)
 		isRejected = rejectsMailTo(postfixAfterExpiry, address)
 	})
 	return isRejected
 }
 
-// permanentValue is the Version of the tables in which all temporary values have expired. It returns nil for a key that only has a
+// permanentVersion is the Version of the tables in which all temporary values have expired. It returns nil for a key that only has a
 // temporary value.
-func permanentValue(table, key string, stored dict.Item) []byte {
+func permanentVersion(table, key string, stored dict.Item) []byte {
 	return stored.Permanent.Value
 }
 

@@ -55,7 +55,7 @@ func (d *Directory) searchInRounds(id identity, toTrace entrySelector) Person {
 		stems = knownStems
 	}
 
-	person.IsInUse = d.isInUse(permanentValue, d.permanentHop(person.Address))
+	person.IsInUse = d.isInUse(permanentVersion, d.permanentHop(person.Address))
 	if d.outsideAliases().isPartial {
 		person.Remarks = append(person.Remarks, UnsearchedLists)
 	}

@@ -1,6 +1,7 @@
 package people
 
-// This file decides whether an address is a list. The answer selects the page of the address, and whether somebody can join it:
+// Postfix stores a mailing list and a person's forward alike, as an alias. The help desk must tell them apart, because joining a person's
+// address would give away their mail. This file classifies an alias, which selects its page in the console, and whether one can join it:
 //
 //	address   recipients                page     joining
 //	crew@     jane@, tom@               list     is saved
@@ -8,6 +9,9 @@ package people
 //	sunny@    jane@                     list     needs a confirmation, because it may be a nickname; see personal.go
 //	jane@     u17@provider.example      person   is refused
 //	jane@     jane@, tom@ until May     person   is refused
+//
+// Invariant: if an address has a permanent alias, only that decides. So a holiday forward turns no person into a list, and no list into
+// a person.
 
 import (
 	"slices"
@@ -19,31 +23,89 @@ import (
 	"postraft/ops/route"
 )
 
+// An aliasKind is the reason why an address is a list, or is not.
+type aliasKind int
+
+const (
+	// These are no lists.
+	noOwnAlias           aliasKind = iota // it has none, or only that of its domain or of another spelling
+	ownMailbox                            // it has a mailbox, or is among its own recipients
+	forwardOfDeparted                     // a temporary forward to the successors of somebody who has left
+	forwardOfAbsent                       // a temporary forward to one stand-in
+	forwardToOwnName                      // anna.berg@ -> ab@store.example
+	forwardToOtherDomain                  // jane@ -> u17@provider.example
+
+	// These are lists.
+	ordinaryList    // crew@ -> jane@, tom@
+	listShrunkToOne // crew@ -> guest@far.example, after the other members have left
+	listOfOne       // sunny@ -> jane@, or a group name such as info@ -> guest@far.example
+)
+
+func (k aliasKind) isList() bool {
+	return k == ordinaryList || k == listShrunkToOne || k == listOfOne
+}
+
+// A decidingAlias is the alias that decides whether an address is a list: its permanent one, or else its temporary one.
+type decidingAlias struct {
+	address     string
+	hop         route.Hop // hop.Next has the recipients
+	isTemporary bool
+}
+
 // Members returns the permanent members of a list, or the current ones if the whole list expires. It returns nil for the address of
 // a person, even if that has several recipients.
 func (d *Directory) Members(address string) []string {
-	hop := d.permanentHop(address)
-	isTemporary := !hop.HasOwnAlias()
-	if isTemporary {
-		hop = d.hop(Draft(nil).Current, address)
+	alias := d.decidingAliasOf(address)
+	if !d.classifyAlias(alias).isList() {
+		return nil
 	}
+	return alias.hop.Next
+}
+
+func (d *Directory) decidingAliasOf(address string) decidingAlias {
+	if permanent := d.permanentHop(address); permanent.HasOwnAlias() {
+		return decidingAlias{address: address, hop: permanent}
+	}
+	var noChange Draft
+	return decidingAlias{address: address, hop: d.hop(noChange.Current, address), isTemporary: true}
+}
+
+// classifyAlias first looks for proof that an address is no list. Without that, it judges by the recipients.
+func (d *Directory) classifyAlias(alias decidingAlias) aliasKind {
+	if alias.hop.Address != alias.address || !alias.hop.HasOwnAlias() {
+		return noOwnAlias
+	}
+	if isMailbox(alias.hop) {
+		return ownMailbox
+	}
+	if alias.isTemporary && d.hasDepartureForward(alias.address) {
+		return forwardOfDeparted
+	}
+
+	if len(alias.hop.Next) == 1 {
+		return d.classifyAliasWithOneRecipient(alias)
+	}
+	if d.isNamedAfterOwner(alias.address, alias.hop.Next) {
+		return forwardToOwnName
+	}
+	return ordinaryList
+}
+
+// classifyAliasWithOneRecipient asks the history first, because a list that has shrunk to one member can look like any of the forwards.
+func (d *Directory) classifyAliasWithOneRecipient(alias decidingAlias) aliasKind {
+	if d.hasShrunkToOne(alias.address) {
+		return listShrunkToOne
+	}
+	leavesDomain := mailaddr.Domain(alias.hop.Next[0]) != mailaddr.Domain(alias.address)
 	switch {
-	case hop.Address != address || !hop.HasOwnAlias() || isMailbox(hop):
-		return nil
-	case isTemporary && d.hasDepartureForward(address):
-		return nil
-	case len(hop.Next) > 1 && d.isNamedAfterOwner(address, hop.Next):
-		return nil
-	case len(hop.Next) != 1 || d.hasShrunkToOne(address):
-		return hop.Next
-	case isTemporary:
-		return nil // This is the forward of somebody who is away.
-	case d.isNamedAfterOwner(address, hop.Next):
-		return nil
-	case mailaddr.Domain(hop.Next[0]) != mailaddr.Domain(address) && !hasGroupName(address):
-		return nil // A single recipient in another domain is rather the person's mailbox there.
+	case alias.isTemporary:
+		return forwardOfAbsent
+	case d.isNamedAfterOwner(alias.address, alias.hop.Next):
+		return forwardToOwnName
+	case leavesDomain && !hasGroupName(alias.address):
+		return forwardToOtherDomain
 	default:
-		return hop.Next
+		return listOfOne
 	}
 }
 
@@ -69,15 +131,22 @@ func (d *Directory) hasShrunkToOne(address string) bool {
 	if len(remaining) != 1 {
 		return false
 	}
-	oldest := remaining
-	for _, item := range d.EarlierItems(api.Place{Table: alias.Table, Key: address}) {
+	oldest := d.oldestRecipientsWith(api.Place{Table: alias.Table, Key: address}, remaining[0])
+	return len(oldest) > 1 && !slices.Contains(oldest, address) && !d.isNamedAfterOwner(address, oldest)
+}
+
+// oldestRecipientsWith follows an alias back through the history for as long as it has a member, and returns the recipients that it had
+// then. It returns nil if the previous version lacks the member, or is unknown.
+func (d *Directory) oldestRecipientsWith(alias api.Place, member string) []string {
+	var oldest []string
+	for _, item := range d.EarlierItems(alias) {
 		recipients := regularRecipientsOf(item)
-		if !slices.Contains(recipients, remaining[0]) {
+		if !slices.Contains(recipients, member) {
 			break
 		}
 		oldest = recipients
 	}
-	return len(oldest) > 1 && !slices.Contains(oldest, address) && !d.isNamedAfterOwner(address, oldest)
+	return oldest
 }
 
 // regularRecipientsOf returns the recipients of an alias without any temporary stand-ins. If the whole alias expires, all of them count.

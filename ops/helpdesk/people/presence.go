@@ -40,7 +40,7 @@ func (d *Directory) HasLeft(address string) bool {
 	if d.hasDepartureForward(address) {
 		return true
 	}
-	return !d.isLive(permanentValue, address) && (d.isClosed(address) || d.hasLostEntry(address))
+	return !d.isLive(permanentVersion, address) && (d.isClosed(address) || d.hasLostEntry(address))
 }
 
 func (d *Directory) hasDepartureForward(address string) bool {
@@ -49,7 +49,7 @@ func (d *Directory) hasDepartureForward(address string) bool {
 
 // isClosed reports whether an address has one of the entries with which a departure rejects mail; see refusals.go.
 func (d *Directory) isClosed(address string) bool {
-	return slices.ContainsFunc(d.entriesOf(d.tablesWhere(MayCloseAddresses), address), func(entry Entry) bool {
+	return slices.ContainsFunc(d.entriesOf(d.rejectionTables(), address), func(entry Entry) bool {
 		return ClosesAddress(d.Uses[entry.Table], entry.Permanent.Value)
 	})
 }

@@ -274,7 +274,7 @@ func (d *Directory) includedMembers(hop route.Hop) []string {
 	if !hop.IsLocal || !slices.ContainsFunc(hop.Next, isPath) {
 		return nil
 	}
-	return reached(d.Tracer(permanentValue).Destinations(hop.Address))
+	return reached(d.Tracer(permanentVersion).Destinations(hop.Address))
 }
 
 // isOutside reports whether the entry of a hop is in a table that cannot be searched.

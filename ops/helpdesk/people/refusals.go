@@ -56,6 +56,11 @@ func MayCloseAddresses(use catalog.Use) bool {
 	return use.Parameter == domains.RelocatedMaps || use.Parameter == domains.TransportMaps || isRecipientAccess(use)
 }
 
+// rejectionTables returns the tables in which a Departure may reject the mail for an address: relocated, transport and access tables.
+func (d *Directory) rejectionTables() []string {
+	return d.tablesWhere(MayCloseAddresses)
+}
+
 // rulesOfDeparture returns the access rules with which a Departure has closed an address.
 func (d *Directory) rulesOfDeparture(address string) []Entry {
 	rules := d.entriesOf(d.tablesWhere(isRecipientAccess), address)
@@ -65,7 +70,7 @@ func (d *Directory) rulesOfDeparture(address string) []Entry {
 // ClosedMailboxes returns the entries that close an address although it has a mailbox.
 func (d *Directory) ClosedMailboxes() []api.Place {
 	var closing []api.Place
-	for _, table := range d.tablesWhere(MayCloseAddresses) {
+	for _, table := range d.rejectionTables() {
 		for key, value := range d.Entries(table) {
 			if ClosesAddress(d.Uses[table], value) && isUserAddress(string(key)) {
 				closing = append(closing, api.Place{Table: table, Key: string(key)})

@@ -1,13 +1,23 @@
 package site
 
-// A table of passwords stays secret after Postfix has stopped using it, until it is dropped. So each node keeps a catalog.PasswordMark for
-// every name that such a table has had, and brings these marks up to date in three steps:
+// A table of passwords stays secret after Postfix has stopped using it, until it is dropped. So each node keeps a mark for every name that
+// such a table has had. A mark (catalog.PasswordMark) has two Raft indexes:
 //
-//  1. It merges the marks of all nodes from the board. Both indexes of a mark only grow, so the order in which they arrive does not matter.
-//  2. It follows each marked table through the history, where it may have been dropped, renamed or restored (passwordhistory.go).
-//  3. It marks the tables in which Postfix looks up passwords now.
+//   - HeldAt is an index at which the table with this name held passwords.
+//   - DroppedAt is the index at which a table of passwords last lost this name, by a drop or a rename. It is 0 if none has.
 //
-// The node then posts all its marks, because the board forgets the records of a node that leaves the cluster. The board also saves them.
+// The mark is "in force" while HeldAt is the greater one: the table that has the name now is secret. For the name "logins":
+//
+//	index   event                                   HeldAt   DroppedAt   in force
+//	10      Postfix looks up passwords in it        10       0           yes
+//	15      Postfix stops using it                  10       0           yes
+//	20      it is dropped                           10       20          no
+//	25      an unrelated table gets the name        10       20          no
+//	30      Postfix looks up passwords in that one  30       20          yes
+//
+// Nodes exchange their marks on the board, where each node posts records for all others to read. The board also saves them to disk.
+//
+// Invariant: both indexes of a mark only grow, so the order in which the marks of other nodes arrive does not matter.
 
 import (
 	"context"
@@ -43,8 +53,9 @@ func (m passwordMarks) merge(table string, other catalog.PasswordMark) {
 	}
 }
 
-func (m passwordMarks) mergeAll(others passwordMarks) {
-	for table, mark := range others {
+// mergeAll adds the marks that one node has posted.
+func (m passwordMarks) mergeAll(posted passwordMarks) {
+	for table, mark := range posted {
 		m.merge(table, mark)
 	}
 }
@@ -59,6 +70,24 @@ func (m passwordMarks) mark(state *fsm.State, table string, parameters ...string
 		mark.HeldAt = state.Index
 	}
 	m.merge(table, mark)
+}
+
+// markOwnUses marks the tables in which the Postfix of this node looks up passwords.
+func (m passwordMarks) markOwnUses(state *fsm.State, uses []passwordUse) {
+	for _, use := range uses {
+		m.mark(state, use.RaftTable, use.Parameter)
+	}
+}
+
+// markPostedUses marks the tables in which, according to the board, some node looks up passwords. It skips a name that has been dropped:
+// the post may be older than the drop, and must not mark a later table with the same name.
+func (m passwordMarks) markPostedUses(state *fsm.State, uses []passwordUse) {
+	for _, use := range uses {
+		wasDropped := m[use.RaftTable].DroppedAt != 0
+		if !wasDropped {
+			m.mark(state, use.RaftTable, use.Parameter)
+		}
+	}
 }
 
 // keepMarks updates the marks until ctx ends.
@@ -87,34 +116,28 @@ func (s *Site) updateMarksLocked() passwordMarks {
 		marks.mergeAll(posted)
 	}
 
+	// A marked table may have been dropped, renamed or restored since.
 	machine := s.config.Node.FSM()
 	state := machine.State()
 	for _, table := range slices.Sorted(maps.Keys(marks)) {
 		marks.followHistory(machine.History(), state, table)
 	}
 
-	for _, use := range s.ownPasswordUses {
-		marks.mark(state, use.RaftTable, use.Parameter)
-	}
-	// A posted profile may be older than the drop of its table, so it must not mark a later table with the same name.
-	for _, use := range s.postedViewLocked().passwordUses() {
-		if marks[use.RaftTable].DroppedAt == 0 {
-			marks.mark(state, use.RaftTable, use.Parameter)
-		}
-	}
-
+	marks.markOwnUses(state, s.ownPasswordUses)
+	marks.markPostedUses(state, s.postedViewLocked().passwordUses())
 	s.postMarksLocked(marks)
 	return marks
 }
 
+// postMarksLocked posts all marks, including those of other nodes, because the board forgets the records of a node that leaves the cluster.
 func (s *Site) postMarksLocked(marks passwordMarks) {
 	if len(marks) > 0 { // A site without a table of passwords needs no records.
 		board.Post(s.config.Board, marksSubject, marks) // These types always encode.
 	}
 }
 
-// MarkPasswords records that a table has received passwords from a backup, for the parameters that had used them. When it returns, all
-// nodes that are up know that.
+// MarkPasswords records that a table has received passwords from a backup, for the Postfix parameters that had used them. When it returns,
+// all nodes that are up have the mark.
 func (s *Site) MarkPasswords(ctx context.Context, table string, parameters []string) {
 	s.mu.Lock()
 	marks := s.updateMarksLocked()
@@ -125,21 +148,22 @@ func (s *Site) MarkPasswords(ctx context.Context, table string, parameters []str
 	s.config.Board.Broadcast(ctx)
 }
 
-// StoredPasswordUsers returns the parameters for which a stopped agent has known each table to hold passwords.
-func StoredPasswordUsers(dataDir string) (map[string][]string, error) {
-	records, err := board.ReadSaved[passwordMarks](filepath.Join(dataDir, board.FileName), marksSubject)
+// StoredPasswordParameters reads the marks in the data directory of a stopped agent. For each table whose mark is in force, it returns the
+// Postfix parameters that have looked up passwords in it, such as smtp_sasl_password_maps.
+func StoredPasswordParameters(dataDir string) (map[string][]string, error) {
+	saved, err := board.ReadSaved[passwordMarks](filepath.Join(dataDir, board.FileName), marksSubject)
 	if err != nil {
 		return nil, err
 	}
 	marks := passwordMarks{}
-	for _, posted := range records {
+	for _, posted := range saved {
 		marks.mergeAll(posted)
 	}
-	users := map[string][]string{}
+	parameters := map[string][]string{}
 	for table, mark := range marks {
 		if mark.IsInForce() {
-			users[table] = mark.Parameters
+			parameters[table] = mark.Parameters
 		}
 	}
-	return users, nil
+	return parameters, nil
 }

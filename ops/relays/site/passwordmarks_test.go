@@ -95,9 +95,9 @@ func TestPasswordMarks_Restart(t *testing.T) {
 	first, posts := start(usesLogins)
 	first.Usage(t.Context())
 	posts.Broadcast(t.Context()) // That saves the board.
-	users, err := site.StoredPasswordUsers(dataDir)
-	if err != nil || len(users["logins"]) != 1 {
-		t.Errorf("the stored users are %q: %v", users, err)
+	parameters, err := site.StoredPasswordParameters(dataDir)
+	if err != nil || len(parameters["logins"]) != 1 {
+		t.Errorf("the stored parameters are %q: %v", parameters, err)
 	}
 
 	second, _ := start("")

@@ -148,7 +148,7 @@ func interleave(first, second *text, choose func(ruleID) *rule) []*rule {
 // interleavedIDs lists the rules of two texts in the order of the first. A rule that only the second has follows its nearest predecessor
 // that both have.
 func interleavedIDs(first, second *text) []ruleID {
-	insertedBefore := map[int][]ruleID{} // by position in first
+	insertedBefore := insertions{}
 	next := 0
 	for _, line := range second.rules {
 		position, isCommon := first.positions[line.ruleID]
@@ -159,13 +159,7 @@ func interleavedIDs(first, second *text) []ruleID {
 			next = position + 1
 		}
 	}
-
-	order := insertedBefore[0]
-	for position, line := range first.rules {
-		order = append(order, line.ruleID)
-		order = append(order, insertedBefore[position+1]...)
-	}
-	return order
+	return first.idsWith(insertedBefore)
 }
 
 // join returns the lines of some rules, as they were written.

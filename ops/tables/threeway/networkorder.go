@@ -30,7 +30,7 @@ func (r *Rules) KeepsCurrentOrder() bool {
 
 // lostMoves reports which rules they have moved to a place that the wanted text does not give them. It is empty if all rules are networks.
 func (r *Rules) lostMoves() map[ruleID]bool {
-	if !r.current.hasOtherRules {
+	if !r.current.hasNonNetworkRules {
 		return nil
 	}
 	isWantedElsewhere := r.current.movedSince(r.wanted)
@@ -55,7 +55,7 @@ func (r *Rules) isSwappedWithLargerNetwork(inner ruleID) bool {
 func (r *Rules) losesOrder(a, b ruleID) bool {
 	currentOrder := r.current.orderOf(a, b)
 	wantedOrder := r.wanted.orderOf(a, b)
-	if currentOrder == oneIsMissing || wantedOrder == oneIsMissing {
+	if currentOrder == unordered || wantedOrder == unordered {
 		return false
 	}
 	isIntroduced := currentOrder != r.base.orderOf(a, b)
@@ -64,22 +64,23 @@ func (r *Rules) losesOrder(a, b ruleID) bool {
 	return isIntroduced && isReversed && resultsDiffer
 }
 
-// An order says which of two rules, a and b, comes first in a text.
+// An order says which of two rules, a and b, comes first.
 type order int
 
 const (
-	oneIsMissing order = iota
+	unordered order = iota // nothing puts one before the other, for example because a text lacks one of them
 	aBeforeB
 	bBeforeA
 	inDoubt // only in a merge, which cannot tell where one of them belongs
 )
 
+// orderOf returns the order of two rules in the text. They are unordered if it lacks one of them.
 func (t *text) orderOf(a, b ruleID) order {
 	positionOfA, hasA := t.positions[a]
 	positionOfB, hasB := t.positions[b]
 	switch {
 	case !hasA || !hasB:
-		return oneIsMissing
+		return unordered
 	case positionOfA < positionOfB:
 		return aBeforeB
 	default:

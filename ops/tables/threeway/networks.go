@@ -20,7 +20,7 @@ import (
 // MergeNetworks returns a text with the current rule of each network for which useCurrent is true, and the wanted rule of every other
 // network. ok is false if the edits cannot be merged safely.
 func (r *Rules) MergeNetworks(useCurrent func(netip.Prefix) bool) (merged []byte, ok bool) {
-	if r.haveTheyChangedComplexRule() {
+	if r.haveTheyChangedNonNetworkRule() {
 		return nil, false
 	}
 	haveWeChangedConditions := r.wanted.changesConditionsOf(r.base)
@@ -45,26 +45,20 @@ func (r *Rules) MergeNetworks(useCurrent func(netip.Prefix) bool) (merged []byte
 	return merged, hasSameConditions(rules, parse(r.typ, merged))
 }
 
-// isComplex reports whether a line is anything but a plain "NETWORK RESULT" rule, a comment or a blank line. Examples are
-// "!10.0.0.0/8 REJECT" and "if 10.0.0.0/8".
-func (r *rule) isComplex() bool {
-	return !r.isNetwork() && !r.isBlank() && !r.isComment()
-}
-
-// haveTheyChangedComplexRule reports whether the current text adds, changes or removes a complex rule of the base text.
-func (r *Rules) haveTheyChangedComplexRule() bool {
+// haveTheyChangedNonNetworkRule reports whether the current text adds, changes or removes a non-network rule of the base text.
+func (r *Rules) haveTheyChangedNonNetworkRule() bool {
 	for line := range r.currentAndRemoved() {
-		if line.isComplex() && r.haveTheyChanged(line.ruleID) {
+		if line.isNonNetworkRule() && r.haveTheyChanged(line.ruleID) {
 			return true
 		}
 	}
 	return false
 }
 
-// haveWeAddedComplexRule reports whether the wanted text has a complex rule that the base text lacks.
-func (r *Rules) haveWeAddedComplexRule() bool {
+// haveWeAddedNonNetworkRule reports whether the wanted text has a non-network rule that the base text lacks.
+func (r *Rules) haveWeAddedNonNetworkRule() bool {
 	return slices.ContainsFunc(r.wanted.rules, func(line rule) bool {
-		return line.isComplex() && r.base.find(line.ruleID) == nil
+		return line.isNonNetworkRule() && r.base.find(line.ruleID) == nil
 	})
 }
 
@@ -84,8 +78,8 @@ func (r *Rules) orderedRules(pickRule func(ruleID) *rule) []*rule {
 // keepsWantedOrder reports whether the merged rules preserve every order that our edit has chosen. For example, if we add "10.0.0.1 OK"
 // before "10.0.0.0/8 REJECT", it must not end up behind the larger network, where it would never match.
 func (r *Rules) keepsWantedOrder(merged []*rule) bool {
-	if r.haveWeAddedComplexRule() {
-		return false // Nobody can tell which networks a complex rule overlaps.
+	if r.haveWeAddedNonNetworkRule() {
+		return false // Nobody can tell which networks a non-network rule overlaps.
 	}
 	// KeepsCurrentOrder tests whether the field wanted preserves the order of the field current. The order to preserve here is ours, so our
 	// text goes into current.

@@ -82,7 +82,7 @@ func (s *sorter) write(line *draftLine) bool {
 
 // predecessorsOf returns the lines from an index of the draft on that must precede a line. ok is false if an order is in doubt.
 func (d *draft) predecessorsOf(line *draftLine, from int) (predecessors []*draftLine, ok bool) {
-	for _, other := range d.linesToCompare(line, from) {
+	for _, other := range d.candidates.toPrecede(line, from) {
 		if other == line || other.index < from || !other.affectsLookups() {
 			continue
 		}
@@ -95,18 +95,4 @@ func (d *draft) predecessorsOf(line *draftLine, from int) (predecessors []*draft
 	}
 	slices.SortFunc(predecessors, func(a, b *draftLine) int { return cmp.Compare(a.index, b.index) })
 	return predecessors, true
-}
-
-// linesToCompare returns lines among which are all predecessors of a line, from an index of the draft on.
-func (d *draft) linesToCompare(line *draftLine, from int) []*draftLine {
-	switch {
-	case !line.affectsLookups():
-		return nil
-	case line.isNetwork():
-		return slices.Concat(d.overlapping[line], d.complex)
-	case line.isSettled:
-		return slices.Concat(d.lines[from:line.index], d.unsettled) // The settled lines are in their final order already.
-	default:
-		return d.lines[from:]
-	}
 }

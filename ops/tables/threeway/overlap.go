@@ -1,6 +1,15 @@
 package threeway
 
-// This file compares what two rules match. The answers are exact for two networks, and come from pattern.Scope for all other rules.
+// The first matching rule wins, so the order of two rules matters only if some key matches both. This file compares the keys of two rules:
+//
+//	a              b              mayOverlap   a covers b
+//	10.0.0.0/8     10.0.0.1       yes          yes
+//	10.0.0.0/8     192.0.2.1      no           no
+//	/@example$/    /^pat@/        yes          no
+//
+// The answers are exact for two networks. For other rules they come from pattern.Scope, which cannot analyse every pattern.
+//
+// Invariant: mayOverlap is false only if that is certain. For other rules than networks, covers is an estimate.
 
 import (
 	"strings"
@@ -10,7 +19,7 @@ import (
 
 // isCondition reports whether a line is an IF or an ENDIF.
 func (r *rule) isCondition() bool {
-	return r.isComplex() && r.pattern == ""
+	return r.isNonNetworkRule() && r.pattern == ""
 }
 
 // mayOverlap reports whether some key may match both of two lines, neither of which is blank or a comment. An IF or an ENDIF overlaps every
@@ -41,6 +50,7 @@ func givesSameAnswer(a, b *rule) bool {
 	return !a.isCondition() && !b.isCondition() && a.result == b.result && !strings.Contains(a.result, "$")
 }
 
+// scopeOf returns the keys that a rule matches inside its IF blocks. The rule caches the result.
 func (r *Rules) scopeOf(line *rule) *pattern.Scope {
 	if line.scope == nil {
 		conditions := strings.FieldsFunc(line.conditions, func(c rune) bool { return c == '\n' })

@@ -1,34 +1,73 @@
 package threeway
 
-// A rule whose pattern was edited has a new ruleID, so the other versions lack it. Yet it must keep the place of the line that it replaces:
+// A rule is recognized by its pattern, so editing the pattern looks like removing one rule and adding another. Yet in a merge of two edits,
+// current and wanted, the new rule must keep the place of the one that it replaces:
 //
-//	base        current (theirs)   wanted (ours)   merged
-//	/@a$/ ann   /@(a|b)$/ ann      /^pat@/ pat     /^pat@/ pat
-//	                               /@a$/ ann       /@(a|b)$/ ann
+//	base        current         wanted        merged
+//	/@a$/ ann   /@(a|b)$/ ann   /^pat@/ pat   /^pat@/ pat
+//	                            /@a$/ ann     /@(a|b)$/ ann
 //
-// This file finds such replacements as diff(1) would: new rules that stand between the same neighbours as some removed ones.
+// This file finds replacements as diff(1) would.
+//
+// Invariant: a new rule replaces a removed one only if both stand between the same two neighbours.
 
-// A place is where a rule stands in one version. That is one position, or a range if the rule replaces several lines.
+// replacements has, for each new rule of a text, the first and the last rule of an earlier text that it replaces, or the only one.
+type replacements map[ruleID][]ruleID
+
+// replacementsSince returns the rules of an earlier text that each new rule of t replaces.
+func (t *text) replacementsSince(earlier *text) replacements {
+	removedByGap := earlier.rulesMissingFrom(t)
+	result := replacements{}
+	for gap, added := range t.rulesMissingFrom(earlier) {
+		removed := removedByGap[gap]
+		if len(removed) == 0 {
+			continue
+		}
+		for i, id := range added {
+			if len(added) == len(removed) {
+				result[id] = []ruleID{removed[i]} // Each line was edited in place.
+			} else {
+				result[id] = []ruleID{removed[0], removed[len(removed)-1]} // Lines were split or joined, so it may replace any of them.
+			}
+		}
+	}
+	return result
+}
+
+// A gap is the space between two rules that two texts have in common. The zero ruleID stands for the beginning or the end of the text.
+type gap struct {
+	above, below ruleID
+}
+
+// rulesMissingFrom returns the rules of t that another text lacks, by the gap in which they stand.
+func (t *text) rulesMissingFrom(other *text) map[gap][]ruleID {
+	byGap := map[gap][]ruleID{}
+	var lastCommon ruleID
+	var missing []ruleID
+	for _, line := range t.rules {
+		isCommon := line.affectsLookups() && other.has(line.ruleID)
+		switch {
+		case isCommon:
+			if len(missing) > 0 {
+				byGap[gap{above: lastCommon, below: line.ruleID}] = missing
+			}
+			lastCommon = line.ruleID
+			missing = nil
+		case line.pattern != "": // A comment, an IF or an ENDIF replaces nothing.
+			missing = append(missing, line.ruleID)
+		}
+	}
+	byGap[gap{above: lastCommon}] = missing
+	return byGap
+}
+
+// A place is where a rule stands in one text. That is one position, or a range if the rule replaces several lines.
 type place struct {
 	exists      bool
 	first, last int
 }
 
-// orderOfPlaces returns the order of two rules in one version. Two rules that replace the same lines have none.
-func orderOfPlaces(a, b place) order {
-	switch {
-	case !a.exists || !b.exists || a == b:
-		return oneIsMissing
-	case a.last < b.first:
-		return aBeforeB
-	case b.last < a.first:
-		return bBeforeA
-	default:
-		return inDoubt
-	}
-}
-
-// placeOf returns the place of a rule. If the text lacks the rule, it is the place of those that the rule replaces.
+// placeOf returns the place of a rule. If the text lacks the rule, it is the place of the rules that it replaces.
 func (t *text) placeOf(id ruleID, replaced []ruleID) place {
 	if position, found := t.positions[id]; found {
 		return place{exists: true, first: position, last: position}
@@ -44,48 +83,18 @@ func (t *text) placeOf(id ruleID, replaced []ruleID) place {
 	return result
 }
 
-// replacedRules returns the rules of an earlier text that each new rule of t replaces. If as many rules were added as removed, they are
-// paired in order. Otherwise each new rule may replace any from the first to the last removed one, and has these two.
-func (t *text) replacedRules(earlier *text) map[ruleID][]ruleID {
-	removedByGap := earlier.rulesMissingFrom(t)
-	replaced := map[ruleID][]ruleID{}
-	for between, added := range t.rulesMissingFrom(earlier) {
-		removed := removedByGap[between]
-		if len(removed) == 0 {
-			continue
-		}
-		for i, id := range added {
-			if len(added) == len(removed) {
-				replaced[id] = []ruleID{removed[i]}
-			} else {
-				replaced[id] = []ruleID{removed[0], removed[len(removed)-1]}
-			}
-		}
+// orderOfPlaces returns the order of two rules in one text.
+func orderOfPlaces(a, b place) order {
+	switch {
+	case !a.exists || !b.exists:
+		return unordered
+	case a == b:
+		return unordered // Both replace the same lines.
+	case a.last < b.first:
+		return aBeforeB
+	case b.last < a.first:
+		return bBeforeA
+	default:
+		return inDoubt // One stands among the lines that the other replaces.
 	}
-	return replaced
-}
-
-// A gap is the space between two rules that two versions have in common. The zero ruleID stands for the beginning or the end of the text.
-type gap struct {
-	after, before ruleID
-}
-
-// rulesMissingFrom returns the rules of t that another text lacks, by the gap in which they stand.
-func (t *text) rulesMissingFrom(other *text) map[gap][]ruleID {
-	byGap := map[gap][]ruleID{}
-	var previous ruleID
-	var missing []ruleID
-	for _, line := range t.rules {
-		if line.affectsLookups() && other.has(line.ruleID) {
-			if len(missing) > 0 {
-				byGap[gap{after: previous, before: line.ruleID}] = missing
-			}
-			previous = line.ruleID
-			missing = nil
-		} else if line.pattern != "" {
-			missing = append(missing, line.ruleID)
-		}
-	}
-	byGap[gap{after: previous}] = missing
-	return byGap
 }

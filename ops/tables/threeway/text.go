@@ -42,6 +42,10 @@ func (r *rule) isComment() bool { return strings.HasPrefix(r.words, "#") }
 // affectsLookups reports whether a line is a rule, an IF or an ENDIF.
 func (r *rule) affectsLookups() bool { return !r.isBlank() && !r.isComment() }
 
+// isNonNetworkRule reports whether a line affects lookups, but is no plain "NETWORK RESULT" rule. Examples are "!10.0.0.0/8 REJECT",
+// "if 10.0.0.0/8", and every rule of a regexp table.
+func (r *rule) isNonNetworkRule() bool { return r.affectsLookups() && !r.isNetwork() }
+
 // firstLine returns the line on which the rule starts, or "" if r is nil.
 func (r *rule) firstLine() string {
 	if r == nil {
@@ -64,8 +68,8 @@ type text struct {
 	rules     []rule
 	positions map[ruleID]int // in rules
 
-	prefixLengths []int // that occur among the networks
-	hasOtherRules bool  // some line is neither blank, a comment nor a network
+	prefixLengths      []int // that occur among the networks
+	hasNonNetworkRules bool  // see rule.isNonNetworkRule
 }
 
 // find returns a rule, or nil if the text lacks it.
@@ -134,13 +138,13 @@ func openAfter(open []string, r *rule) []string {
 	}
 }
 
-// noteKindOf updates prefixLengths and hasOtherRules for a rule of the text.
+// noteKindOf updates prefixLengths and hasNonNetworkRules for a rule of the text.
 func (t *text) noteKindOf(r *rule) {
 	switch {
 	case r.isBlank(), r.isComment():
 		return
 	case !r.isNetwork():
-		t.hasOtherRules = true
+		t.hasNonNetworkRules = true
 	case !slices.Contains(t.prefixLengths, r.network.Bits()):
 		t.prefixLengths = append(t.prefixLengths, r.network.Bits())
 	}

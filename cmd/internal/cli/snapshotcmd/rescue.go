@@ -28,7 +28,7 @@ type rescuedDir struct {
 	sources    map[string]string // by table
 	sourcesErr error             // why the sources are unknown
 
-	passwordUsers map[string][]string // the Postfix parameters of each table of passwords
+	passwordParameters map[string][]string // the Postfix parameters of each table of passwords
 }
 
 // readDataDir returns the newest state of a stopped agent.
@@ -43,12 +43,13 @@ func readDataDir(dir string) (*rescuedDir, error) {
 	switch {
 	case err == nil:
 		sources, sourcesErr := sourcesync.StoredSources(dir)
-		passwordUsers, _ := site.StoredPasswordUsers(dir) // They are in the same file as the sources, so sourcesErr reports its loss.
+		// These are in the same file as the sources, so sourcesErr reports its loss.
+		passwordParameters, _ := site.StoredPasswordParameters(dir)
 		return &rescuedDir{
-			Result:        stored,
-			sources:       sources,
-			sourcesErr:    sourcesErr,
-			passwordUsers: passwordUsers,
+			Result:             stored,
+			sources:            sources,
+			sourcesErr:         sourcesErr,
+			passwordParameters: passwordParameters,
 		}, nil
 	case errors.Is(err, cluster.ErrInUse):
 		return nil, api.Errorf(api.BadData, "an agent is running with the data directory %s", dir).
@@ -100,5 +101,5 @@ func (c *saveCommand) writeRescue(out io.Writer, rescued *rescuedDir) error {
 		Node:    cmp.Or(rescued.Node, "unknown"),
 		Program: c.Config.Version,
 	}
-	return fsm.WriteSnapshotFile(out, rescued.State, header, fsm.SiteFacts{Sources: rescued.sources, UsedBy: rescued.passwordUsers})
+	return fsm.WriteSnapshotFile(out, rescued.State, header, fsm.SiteFacts{Sources: rescued.sources, UsedBy: rescued.passwordParameters})
 }

@@ -1,10 +1,13 @@
 package importer
 
-// An overwrite makes a raft table equal to a file that "adopt --watch" publishes. republish.go decides whether it may. This file commits it:
+// With "adopt --watch", a file becomes the source of its raft table, so the two must start out equal. For example, if the file has ann and
+// bob, and the table has ann and eve, an overwrite adds bob and deletes eve. republish.go decides whether it may. This file commits it:
 //
 //  1. Fetch the current version of the table, because others may have changed it since the plan.
 //  2. Import the file, on the condition that the table has not changed since step 1. If it has, start again.
 //  3. Record the entries as the base of the file, from which the agent learns that the file may fill the table.
+//
+// Invariant: the base is recorded only after the table has equalled the file.
 
 import (
 	"context"
@@ -15,6 +18,7 @@ import (
 	"time"
 
 	"postraft/dict"
+	"postraft/fsm"
 	"postraft/fsm/packed"
 	"postraft/ops/adopt/filemerge"
 	"postraft/ops/adopt/internal/load"
@@ -39,6 +43,7 @@ type overwrite struct {
 // errLocalTargets is why an overwrite from an alias file is refused.
 var errLocalTargets = api.Errorf(api.BadData, "it now %s", localtarget.Consequence)
 
+// isRefused reports whether the file would add a forbidden alias to the entries of the table.
 func (w overwrite) isRefused(inTable *packed.Table) bool {
 	return w.refusesLocalTargets && localtarget.AreIntroduced(inTable.All(), w.inFile.All())
 }
@@ -101,21 +106,29 @@ func (o *OriginalEdits) tryOverwrite(ctx context.Context, w overwrite, progress 
 		return errLocalTargets
 	}
 	if inTable.Digest() != w.inFile.Digest() {
-		options := tables.ImportOptions{Type: w.tableType, IfDigest: table.ContentDigest().String(), Force: true}
-		result, err := withWarningsTo(o.agent, progress).Import(ctx, w.file.Table, options, w.inFile.All())
-		if err != nil {
+		if err := o.importOverwrite(ctx, w, table, progress); err != nil {
 			return err
 		}
-		changes := withAllKeys(filemerge.Compare(w.tableType, inTable, w.inFile))
-		progress.merge(Merge{
-			Path:       w.file.Path,
-			Table:      w.file.Table,
-			Index:      result.Version, // The version of a table is the index of its last change.
-			KeyChanges: changes,
-			KeyLines:   o.keyLines(changes),
-		})
 	}
 	return recordBase(ctx, o.agent, o.store, fileVersion{file: w.file, entries: w.inFile, readAt: w.readAt})
+}
+
+// importOverwrite replaces the entries of a table with those of the file, unless the table has changed since it was fetched.
+func (o *OriginalEdits) importOverwrite(ctx context.Context, w overwrite, fetched *fsm.Table, progress Progress) error {
+	options := tables.ImportOptions{Type: w.tableType, IfDigest: fetched.ContentDigest().String(), Force: true}
+	result, err := withWarningsTo(o.agent, progress).Import(ctx, w.file.Table, options, w.inFile.All())
+	if err != nil {
+		return err
+	}
+	changes := withAllKeys(filemerge.Compare(w.tableType, fetched.Permanent(), w.inFile))
+	progress.merge(Merge{
+		Path:       w.file.Path,
+		Table:      w.file.Table,
+		Index:      result.Version, // The version of a table is the index of its last change.
+		KeyChanges: changes,
+		KeyLines:   o.keyLines(changes),
+	})
+	return nil
 }
 
 // withWarningsTo returns a copy of a client that passes the agent's reviews and warnings to progress.OnReview.
@@ -130,6 +143,7 @@ func withWarningsTo(agent *client.Client, progress Progress) *client.Client {
 	return reporting
 }
 
+// explain turns the failure of an overwrite into an error with advice for the operator.
 func (w overwrite) explain(err error) error {
 	cause := api.Classify(err)
 	advice := "fix the cause, and repeat the command"

@@ -1,10 +1,20 @@
 package importer
 
-// "adopt --apply --repair" merges the versions that the agent holds, as "postraft merge --force" does. A repair may run unattended, so it
-// overrides less: see api.MergeRepair. Only a table that --only names gets the full force.
+// The agent merges each edit of a migrated file into its raft table. If a safeguard objects, it holds that version of the file until an
+// operator decides. "adopt --apply --repair" merges the held versions. It may run unattended, so it skips fewer safeguards than
+// "postraft merge --force" does:
 //
-// Invariant: a repair merges only versions that its plan has shown. Somebody may write a file again while the question is open, so the
-// request names the digest of each version.
+//	the version is held because it                    api.MergeRepair   api.MergeForce
+//	removes or changes too many entries               merges it         merges it
+//	makes a mail loop on another relay                merges it         merges it
+//	has problems that the table's policy refuses      leaves it held    merges it
+//	adds the table's first alias to a command         leaves it held    merges it
+//	is for a table that a source or a watcher owns    leaves it held    merges it
+//
+// A repair uses api.MergeForce only for a table that the operator has named with --only.
+//
+// Invariant: a repair merges only versions that its plan has shown. Somebody may write a file again while adopt waits for confirmation, so
+// the request names the digest of each version.
 
 import (
 	"cmp"
@@ -24,6 +34,7 @@ type heldVersion struct {
 	action api.MergeAction
 }
 
+// addHeldVersion plans the merge of a file's held version, and describes it for the operator.
 func (o *OriginalEdits) addHeldVersion(p *plan.Plan, file api.FileMerge) {
 	version := heldVersion{path: file.File, table: file.Table, digest: file.Held.Digest, action: api.MergeRepair}
 	if p.IsNamedByOnly(file.Table) {
@@ -36,15 +47,16 @@ func (o *OriginalEdits) addHeldVersion(p *plan.Plan, file api.FileMerge) {
 	o.Descriptions = append(o.Descriptions, o.keyLines(file.Held.KeyChanges)...)
 }
 
-// LimitMergesTo lets Commit merge only the versions that the confirmed plan has shown. adopt plans again after the confirmation, and the
-// operator does not see that second plan, which is o.
+// LimitMergesTo lets Commit merge only the versions that the confirmed plan has shown. Call it on the second plan, which adopt makes
+// after the confirmation, and which the operator does not see.
 func (o *OriginalEdits) LimitMergesTo(confirmed *OriginalEdits) {
 	o.heldVersions = confirmed.heldVersions
 }
 
 // mergeHeldVersions merges as many versions as possible, and returns the first failure.
 func (o *OriginalEdits) mergeHeldVersions(ctx context.Context, progress Progress) error {
-	// A forced version may have the recipients without which the policy on problems refuses another, so those go first.
+	// Forced versions go first, because the others are still checked for problems. For example, a forced file adds the mailbox ann@, and
+	// another file adds an alias to ann@. In the opposite order, that alias would be refused for its unknown recipient.
 	forceErr := o.mergeWithAction(ctx, api.MergeForce, progress)
 	repairErr := o.mergeWithAction(ctx, api.MergeRepair, progress)
 	return cmp.Or(forceErr, repairErr)
@@ -69,10 +81,16 @@ func (o *OriginalEdits) mergeWithAction(ctx context.Context, action api.MergeAct
 		return api.Errorf(cause.Kind, "the configuration is in order, but the merge of the held edits has failed: %s", cause.Text).
 			Advise("to see what has become of them, run: %s", o.mergeCommand())
 	}
+	return o.reportOutcomes(request, files, progress)
+}
 
+// reportOutcomes reports what the agent has done with each file of a request. It returns an error for the first file that is still held,
+// and reports any others as notices.
+func (o *OriginalEdits) reportOutcomes(request api.MergeRequest, files []api.FileMerge, progress Progress) error {
 	var firstErr error
 	for _, file := range files {
-		if file.Outcome == action && file.Last != nil {
+		isMergedByRequest := file.Outcome == request.Action && file.Last != nil
+		if isMergedByRequest {
 			o.reportLastMerge(file, progress)
 		}
 		if file.Held == nil {
@@ -92,7 +110,7 @@ func (o *OriginalEdits) reportLastMerge(file api.FileMerge, progress Progress) {
 	last := file.Last
 	progress.review(api.Review{Problems: last.Problems, Notices: last.Warnings})
 	if last.Index == 0 {
-		return
+		return // The table already had the edit.
 	}
 	progress.merge(Merge{
 		Path:       file.File,

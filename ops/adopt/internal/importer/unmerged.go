@@ -1,14 +1,15 @@
 package importer
 
-// The agent merges the edits of a migrated file by itself. This file asks it which it has not merged, and says what a run does about them:
+// The agent merges the edits of a migrated file into its raft table by itself. An edit that it has not merged has no effect on mail, so adopt
+// must tell the operator. This file asks the agent for such edits, and decides what a run does about each kind:
 //
-//	the agent reports     with --repair, and without --keep    in any other run
-//	a held version        merges it; see repair.go             warns
-//	left-out keys         warns                                warns
-//	a forgotten postmap   warns                                warns
+//	kind                  example                                                what adopt does
+//	a held version        the file has lost most of its entries                  see heldVersionStep
+//	left-out keys         the rest was merged, but info@ was changed elsewhere   warns
+//	a forgotten postmap   the text file is newer than its .db file               warns
 //
-// adopt often runs from a hook, whose output nobody reads. So it never tells the agent that a person has seen the left-out keys, and
-// "postraft status" names them until "postraft merge" has shown them.
+// Invariant: adopt never tells the agent that a person has seen the left-out keys, because it often runs from a hook whose output nobody
+// reads. So "postraft status" names them until "postraft merge" has shown them.
 
 import (
 	"context"
@@ -65,7 +66,7 @@ func byTable(originals []adoptedfile.Original) map[string]adoptedfile.Original {
 	return indexed
 }
 
-// tablesToAskFor returns the raft tables of this run whose files the agent merges, and may have something to say about.
+// tablesToAskFor returns the raft tables of this run whose files the agent merges, and may have unmerged edits.
 func tablesToAskFor(p *plan.Plan, wanted *migration.Record, originals []adoptedfile.Original) []string {
 	isOverwritten := map[string]bool{}
 	for _, t := range p.Shared() {
@@ -113,25 +114,52 @@ func (o *OriginalEdits) planUnmerged(p *plan.Plan, file api.FileMerge) error {
 		return nil
 	}
 
-	// The table of another owner would get that owner's entries again within seconds. The agent may have found another reason first.
-	hasOtherOwner := file.Held.Reason == api.HeldOtherOwner || p.DescribeOtherWatchers(file.Table) != ""
-	isMergeable := file.Held.Digest != "" && !hasOtherOwner
-	isToBeWatched := p.IsNewlyWatched(file.Table)
-	switch {
-	case isToBeWatched && (p.Options.Keep || p.Options.Replace):
-		// The operator has chosen the file, and republish.go says whether it may overwrite the table.
-	case isToBeWatched && !p.IsEditedByPeople(o.originals[file.Table].AdoptedFile):
-		// A program's file gets no hand-back. republish.go compares it with the table, and names the entries that it would overwrite.
-	case isToBeWatched && isMergeable:
-		// A hand-back would overwrite the held version.
+	switch stepForHeldVersion(p, file, o.originals[file.Table]) {
+	case refuseToWatch:
 		return api.Errorf(api.BadData, "--watch %s: %s", file.Table, o.describeHold(file)).
 			AdviseUnchanged("%s; then repeat the command", o.adviseOnHold(file))
-	case isMergeable && p.Options.Repair && !p.Options.Keep:
+	case mergeInRepair:
 		o.addHeldVersion(p, file)
-	default:
+	case warnOfHold:
 		o.warnf("%s; %s", o.describeHold(file), o.adviseOnHold(file))
+	case leaveToRepublish:
 	}
 	return nil
+}
+
+// A heldVersionStep is what a run does about a version of a file that the agent holds.
+type heldVersionStep int
+
+const (
+	warnOfHold       heldVersionStep = iota
+	mergeInRepair                    // see repair.go
+	refuseToWatch                    // --watch would write the table into the file, and so destroy the held version
+	leaveToRepublish                 // --watch leaves the file as it is, and republish.go decides whether it may overwrite the table
+)
+
+func stepForHeldVersion(p *plan.Plan, file api.FileMerge, original adoptedfile.Original) heldVersionStep {
+	if p.IsNewlyWatched(file.Table) {
+		hasOperatorChosen := p.Options.Keep || p.Options.Replace
+		if hasOperatorChosen || !p.IsEditedByPeople(original.AdoptedFile) {
+			return leaveToRepublish
+		}
+		if isMergeable(p, file) {
+			return refuseToWatch
+		}
+		return warnOfHold
+	}
+	if p.Options.Repair && !p.Options.Keep && isMergeable(p, file) {
+		return mergeInRepair
+	}
+	return warnOfHold
+}
+
+// isMergeable reports whether a held version can be named by its digest, and its merge would last. If a source or a watched file owns the
+// table, that owner would overwrite the merge within seconds.
+func isMergeable(p *plan.Plan, file api.FileMerge) bool {
+	// The agent reports only the first reason that it finds, so the plan is asked for owners too.
+	hasOtherOwner := file.Held.Reason == api.HeldOtherOwner || p.DescribeOtherWatchers(file.Table) != ""
+	return file.Held.Digest != "" && !hasOtherOwner
 }
 
 func (o *OriginalEdits) warnOfLeftOutKeys(file api.FileMerge) {
