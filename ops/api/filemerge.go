@@ -73,6 +73,9 @@ type LastMerge struct {
 	Index uint64    `json:"index,omitempty"` // of the change in the Raft log; 0 if the table already had the edit
 	KeyChanges
 
+	// ChangedSince lists those of the keys that somebody has changed again, for example with an undo or a restore.
+	ChangedSince []string `json:"changed_since,omitempty"`
+
 	// These are what a put would have printed.
 	Warnings []string `json:"warnings,omitempty"`
 	Problems Problems `json:"problems,omitempty"`
@@ -162,6 +165,7 @@ type LeftOutReason string
 const (
 	LeftOutLate     LeftOutReason = "late_deployment"
 	LeftOutOldText  LeftOutReason = "old_text"
+	LeftOutDiscard  LeftOutReason = "discarded_version"
 	LeftOutUpgrade  LeftOutReason = "upgrade"
 	LeftOutOwnWrite LeftOutReason = "written_by_adopt"
 )
@@ -173,6 +177,8 @@ func (r LeftOutReason) Clause() string {
 		return "the table has had the same edit, and somebody has changed the key since"
 	case LeftOutOldText:
 		return "the text already differed from the indexed file at the migration, and may be outdated"
+	case LeftOutDiscard:
+		return "the file has only returned to what it had before a discarded version, and the table has changed since"
 	case LeftOutOwnWrite:
 		return "postraft adopt was writing the file"
 	default:

@@ -181,6 +181,9 @@ type StaleTable struct {
 	// IsImporterDown says that the node which reads the source or watches the file is unreachable.
 	IsImporterDown bool `json:"-"`
 
+	// HasOwnWarning says that the cause lasts, and that another part of the agent reports it. Transient is then set too.
+	HasOwnWarning bool `json:"-"`
+
 	// IsEdited says that the table lacks an edit of its original file on this node, which plain Postfix would obey.
 	IsEdited bool `json:"-"`
 }

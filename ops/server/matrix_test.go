@@ -130,6 +130,7 @@ var permissionMatrix = map[string]matrixRow{
 	"DELETE /v1/sources/{table}":  {"/v1/sources/m", "", apiOperator},
 	"POST /v1/sources/{table}":    {"/v1/sources/m", "", apiOperator},
 	"POST /v1/adopted":            {"/v1/adopted", "[]", apiOperator},
+	"POST /v1/adopted/merge":      {"/v1/adopted/merge", "{}", apiOperator},
 	"POST /v1/adopted/access":     {"/v1/adopted/access", "[]", apiOperator},
 	"GET /v1/configuration":       {"/v1/configuration", "", apiOperator},
 	"POST /v1/imports":            {"/v1/imports", "", apiOperator},

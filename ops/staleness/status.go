@@ -61,9 +61,11 @@ func (g *Guard) AddTo(status *api.Status) {
 	var lasting []api.StaleTable
 	var catchingUp []string
 	for _, state := range status.StaleTables {
-		if state.Transient {
+		switch {
+		case state.HasOwnWarning:
+		case state.Transient:
 			catchingUp = append(catchingUp, state.Table)
-		} else {
+		default:
 			lasting = append(lasting, state)
 		}
 	}

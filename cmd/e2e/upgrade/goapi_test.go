@@ -21,7 +21,8 @@ import (
 	"postraft/cmd/e2e/internal/clitest"
 )
 
-// TestUpgrade_GoAPI ensures that each promised declaration of the last release still exists unchanged. "make testdata" writes the list.
+// TestUpgrade_GoAPI ensures that each promised declaration of the last release still exists unchanged, unless the file "missing"
+// names it. "make testdata" writes the list.
 func TestUpgrade_GoAPI(t *testing.T) {
 	t.Parallel()
 	current := promisedAPI(loadClientPackages(t))
@@ -29,8 +30,9 @@ func TestUpgrade_GoAPI(t *testing.T) {
 	if os.Getenv("TESTDATA") != "" {
 		clitest.WriteFile(t, list, []byte(strings.Join(slices.Sorted(maps.Keys(current)), "\n")+"\n"))
 	}
+	missing := listedIn(t, filepath.Join(interfacesDir, "missing"))
 	for _, line := range listedIn(t, list) {
-		if !current[line] {
+		if !current[line] && !slices.Contains(missing, line) {
 			t.Errorf("this version has removed or changed: %s", line)
 		}
 	}

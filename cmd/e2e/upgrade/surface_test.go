@@ -24,6 +24,9 @@ type surface map[string]bool
 
 func (s surface) add(format string, args ...any) { s[fmt.Sprintf(format, args...)] = true }
 
+const exceptionsHeader = `# What the files "surface" and "goapi" list, and the manual of that release did not promise, or the changelog ` +
+	"has an upgrade step for.\n"
+
 // TestUpgrade_Surface ensures that this version has all that the file "surface" of the last release lists. The file "missing" next to
 // it names the exceptions. "make testdata" writes the list.
 func TestUpgrade_Surface(t *testing.T) {
@@ -36,7 +39,7 @@ func TestUpgrade_Surface(t *testing.T) {
 	exceptions := filepath.Join(interfacesDir, "missing")
 	if os.Getenv("TESTDATA") != "" {
 		clitest.WriteFile(t, list, []byte(strings.Join(slices.Sorted(maps.Keys(now)), "\n")+"\n"))
-		clitest.WriteFile(t, exceptions, []byte("# What the file \"surface\" lists, and the manual of that release did not promise.\n"))
+		clitest.WriteFile(t, exceptions, []byte(exceptionsHeader))
 	}
 	missing := listedIn(t, exceptions)
 	for _, line := range listedIn(t, list) {

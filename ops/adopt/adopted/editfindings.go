@@ -6,6 +6,7 @@ package adopted
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -111,19 +112,24 @@ func (m *Monitor) markDeferring(ctx context.Context, table string, found *findin
 func (m *Monitor) leftOutFinding(f *adoptedfile.TrackedFile) finding {
 	leftOut := m.leftOutKeysOf(f)
 	count := len(leftOut.Keys) + leftOut.Unlisted
-	shown := leftOut.Keys[:min(len(leftOut.Keys), maxKeysInStatus)]
-	var reasons, commands []string
-	for _, left := range shown {
-		reasons = append(reasons, fmt.Sprintf("%q, because %s", left.Key, left.Reason.Clause()))
-		if left.Command != "" {
+	keysByReason := map[api.LeftOutReason][]string{}
+	var commands []string
+	for _, left := range leftOut.Keys {
+		keysByReason[left.Reason] = append(keysByReason[left.Reason], left.Key)
+		if left.Command != "" && len(commands) < maxKeysInStatus {
 			commands = append(commands, left.Command)
 		}
 	}
-	if count > len(shown) {
-		reasons = append(reasons, fmt.Sprintf("%d more", count-len(shown)))
+	var reasons []string
+	for _, reason := range slices.Sorted(maps.Keys(keysByReason)) {
+		keys := keysByReason[reason]
+		reasons = append(reasons, fmt.Sprintf("%s, because %s", listKeys(keys, len(keys)), reason.Clause()))
 	}
 
 	advice := fmt.Sprintf(`to list the keys and end this warning, run "%s" on that relay`, m.command("merge", f.Path))
+	if len(commands) > 0 && len(commands) < count {
+		advice += ", which prints all commands"
+	}
 	if len(commands) > 0 {
 		advice += "; if the file is right, run: " + strings.Join(commands, " && ")
 	}

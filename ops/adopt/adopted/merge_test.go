@@ -302,6 +302,11 @@ func TestMonitor_LateDeployment(t *testing.T) {
 		r.edit(second)
 		r.merge(api.MergeRequest{})
 		r.wantTable(fileType+", after a put and its undo", second)
+		r.undoLastChange()
+		if last := r.merge(api.MergeRequest{}).Last; len(last.ChangedSince) != 1 {
+			t.Errorf("%s: an undone merge is reported as %+v", fileType, last)
+		}
+		r.undoLastChange()
 		r.edit(first)
 		r.merge(api.MergeRequest{})
 

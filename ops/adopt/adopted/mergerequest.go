@@ -14,6 +14,7 @@ import (
 	"postraft/dict"
 	"postraft/dict/tablefile"
 	"postraft/ops/adopt/adoptedfile"
+	"postraft/ops/adopt/filemerge"
 	"postraft/ops/api"
 	"postraft/ops/host/fsutil"
 	"postraft/ops/postfix/dbfile"
@@ -158,13 +159,29 @@ func (m *Monitor) reportOn(f *adoptedfile.TrackedFile) api.FileMerge {
 	return api.FileMerge{
 		File:      f.Path,
 		Table:     f.Table,
-		Last:      f.Report.Last,
+		Last:      m.lastMergeOf(f),
 		Held:      f.Held,
 		LeftOut:   m.leftOutKeysOf(f),
 		Unbuilt:   f.Unbuilt,
 		IsMissing: f.IsMissing,
 		NeedsRoot: f.NeedsRoot,
 	}
+}
+
+// lastMergeOf returns the last merge of a file, and says which of its keys have changed again since.
+func (m *Monitor) lastMergeOf(f *adoptedfile.TrackedFile) *api.LastMerge {
+	if f.Report.Last == nil {
+		return nil
+	}
+	last := *f.Report.Last
+	keys := filemerge.Changes{Added: last.Added, Changed: last.Changed, Deleted: last.Deleted}.Keys()
+	if len(keys) == 0 {
+		return &last
+	}
+	node := m.cluster.Service.Node()
+	log := filemerge.TableLog{History: node.FSM().History(), State: node.FSM().State(), Table: f.Table, OwnNode: node.Name()}
+	last.ChangedSince = log.KeysChangedAfter(last.Index, keys)
+	return &last
 }
 
 // leftOutKeysOf returns the left-out keys of a file, with their commands. It omits the values of a private file, which may be passwords.

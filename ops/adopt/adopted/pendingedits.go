@@ -74,9 +74,10 @@ func (f *queuedFile) isStale() bool {
 	return f.state == edited || f.outcome.hasNewKeys()
 }
 
-// staleness says why the table of a file is stale. It counts as transient, because a lasting cause has its own warning.
+// staleness says why the table of a file is stale.
 func (f *queuedFile) staleness() api.StaleTable {
 	state := api.StaleTable{Table: f.original.Table, Since: f.staleSince, Transient: true, IsEdited: true}
+	state.HasOwnWarning = f.state != edited
 	switch {
 	case f.state == edited:
 		state.Reason = "the edit of " + f.original.Path + " is being merged"

@@ -88,6 +88,47 @@ func TestExamine_Holds(t *testing.T) {
 	h.wantMerged("without the base", "a=1 b=1 c=2 d=1 x=1", api.HeldNoBase)
 }
 
+// TestExamine_ReturnAfterDiscard ensures that the file which returns after an empty one was discarded overwrites no change of the table, and
+// that its next edit does.
+func TestExamine_ReturnAfterDiscard(t *testing.T) {
+	for _, fileType := range []string{"texthash", "regexp"} {
+		t.Run(fileType, func(t *testing.T) {
+			h := newMigratedHost(t, fileType, "/a/ 1\n/b/ 1\n/c/ 1\n")
+			h.writeText("/a/ put\n/b/ 1\n")
+			_, changed := h.describe(fileType, dict.TypeHash)
+			h.write("", fsm.WayCommand, changed)
+			h.writeText("")
+			h.wantMerged("with the empty file", "/a/=put /b/=1", api.HeldLostMost)
+			h.must(h.tracker.Discard(h.examine()))
+			h.must(h.tracker.SaveAndTidy("file"))
+			h.restart()
+
+			h.writeText("/a/ 1\n/b/ 1\n/c/ 1\n/d/ 1\n")
+			h.wantMerged("after its return", "/a/=put /b/=1 /d/=1", "")
+			h.wantLeftOut("after its return", "/a/=1 (discarded_version), /c/=1 (discarded_version)")
+			h.writeText("/a/ 2\n/b/ 1\n/c/ 1\n/d/ 1\n")
+			h.wantMerged("after an edit", "/a/=2 /b/=1 /d/=1", "")
+			if stored, _ := filepath.Glob(h.store.path("adopted-*")); len(stored) != 1 {
+				t.Errorf("the store has %q", stored)
+			}
+		})
+	}
+}
+
+// TestUpgrade_AfterDowngrade ensures that the keys of a version which was held before a downgrade are reported after the next upgrade.
+func TestUpgrade_AfterDowngrade(t *testing.T) {
+	h := newMigratedHost(t, "hash", "a 1\n")
+	h.tracker.CheckWriters = func(...string) error { return errOtherWriters }
+	h.edit("a 1\nb 1\n")
+	h.wantMerged("before the downgrade", "a=1", api.HeldOtherWriters)
+	f := h.file()
+	f.Original = Original{AdoptedFile: f.AdoptedFile, Stat: f.Stat, LastSeen: f.LastSeen, HadEditWarning: true}
+	h.must(h.tracker.Save())
+	h.restart()
+	h.wantMerged("after the upgrade", "a=1", "")
+	h.wantLeftOut("after the upgrade", "b=1 (upgrade)")
+}
+
 // TestExamine_Aliases ensures that an indexed file which postalias has not built is no version of an alias table.
 func TestExamine_Aliases(t *testing.T) {
 	h := newHost(t)

@@ -26,7 +26,7 @@ type Hold struct {
 
 func (h *Hold) Error() string { return h.Cause }
 
-const remedyForAccess = "let the agent's user read the file"
+const remedyForAccess = "let the agent's user read the file, unless it contains passwords"
 
 // findHold returns the first reason to hold a merge, or nil.
 func (e *examination) findHold(merge *Merge) *Hold {

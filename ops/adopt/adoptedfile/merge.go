@@ -23,13 +23,14 @@ type Merge struct {
 func (e *examination) newMerge(files Files, version *packed.Table) *Merge {
 	base := e.base()
 	input := filemerge.Input{
-		TableType:   e.request.Table.Type,
-		HasLists:    e.request.HasLists,
-		Base:        cmp.Or(base, new(packed.Table)),
-		Version:     version,
-		Table:       e.request.Table.Permanent(),
-		OldText:     e.tracker.store.OldText(e.file.Original),
-		ReadHistory: e.request.Log.Read,
+		TableType:     e.request.Table.Type,
+		HasLists:      e.request.HasLists,
+		Base:          cmp.Or(base, new(packed.Table)),
+		Version:       version,
+		Table:         e.request.Table.Permanent(),
+		OldText:       e.tracker.store.OldText(e.file.Original),
+		BeforeDiscard: e.tracker.store.version(e.file.Table, e.file.BeforeDiscard),
+		ReadHistory:   e.request.Log.Read,
 	}
 	return &Merge{
 		File:    e.file,

@@ -35,9 +35,10 @@ func (o *Original) upgradeAtStart(store Store) {
 		return // The first examination that finds the file upgrades it.
 	}
 
+	// A warning may be about a version that was held before a downgrade. That is on record as seen, but has not been merged.
 	isFullyMerged := o.isLastSeen(files) && o.LastSeen.Digest == o.Digest && o.TextDigest != ""
-	isUnreadable := CheckReadable(files.VersionPath) != nil
-	if !isFullyMerged && !isUnreadable {
+	isReadable := CheckReadable(files.VersionPath) == nil
+	if isReadable && (!isFullyMerged || o.HadEditWarning) {
 		return
 	}
 	// Only root has merged an unreadable file, and has then stored the size and time of its text.

@@ -33,6 +33,9 @@ type Original struct {
 	// BaseStamp is the stamp of the file that has the base. It is zero if the file must be read to find that out.
 	BaseStamp fsutil.Stamp `json:"base_stamp,omitzero"`
 
+	// BeforeDiscard is the digest of filemerge.Input.BeforeDiscard, or empty if there is none.
+	BeforeDiscard string `json:"before_discard,omitempty"`
+
 	Index   IndexChoice     `json:"index,omitzero"`
 	Trail   filemerge.Trail `json:"trail,omitempty"` // the last bases
 	Pending PendingWrite    `json:"pending,omitzero"`
@@ -49,13 +52,17 @@ type PendingWrite struct {
 	TableVersion uint64 `json:"table_version"` // before the write
 }
 
-// setBase makes a version the base. oldText may be nil, and files is zero if it is not known which files have the version.
-func (o *Original) setBase(version, oldText *packed.Table, files Files) {
+// setBase makes a version the base. result is its merge, and files is zero if it is not known which files have the version.
+func (o *Original) setBase(version *packed.Table, result filemerge.Result, files Files) {
 	o.HasBase = true
 	o.HadEditWarning = false
 	o.Pending = PendingWrite{}
 	o.Digest = version.Digest().String()
-	o.TextDigest = cmp.Or(oldText, version).Digest().String()
+	o.TextDigest = cmp.Or(result.OldText, version).Digest().String()
+	o.BeforeDiscard = ""
+	if result.BeforeDiscard != nil {
+		o.BeforeDiscard = result.BeforeDiscard.Digest().String()
+	}
 	o.Trail = o.Trail.With(o.Digest)
 	o.BaseStamp = files.VersionStamp
 	o.markSeen(files)
@@ -73,5 +80,5 @@ func (o Original) hasOldText() bool {
 
 // needsVersion reports whether the store must keep the entries with a digest.
 func (o Original) needsVersion(digest string) bool {
-	return slices.Contains([]string{o.Digest, o.TextDigest, o.Pending.Digest, o.LastSeen.Digest}, digest)
+	return slices.Contains([]string{o.Digest, o.TextDigest, o.BeforeDiscard, o.Pending.Digest, o.LastSeen.Digest}, digest)
 }

@@ -13,6 +13,7 @@ package adoptedfile
 import (
 	"time"
 
+	"postraft/fsm/packed"
 	"postraft/ops/adopt/filemerge"
 	"postraft/ops/api"
 )
@@ -43,15 +44,19 @@ func (t *Tracker) FinishWrite(merge *Merge, last api.LastMerge) error {
 // Discard drops the edits of a version. The version becomes the base although it was not written, so only later edits are merged. The
 // caller saves the list.
 func (t *Tracker) Discard(merge *Merge) error {
+	if merge.hasBase {
+		merge.result.BeforeDiscard = filemerge.AfterDiscard(merge.input)
+	}
 	return t.makeBase(merge, nil)
 }
 
 // leaveOutAll is Discard for a version that nobody has decided about. The report gets each key that its merge would have changed.
 func (t *Tracker) leaveOutAll(merge *Merge, reason api.LeftOutReason) error {
-	// Without the history and the old text, the merge leaves nothing out itself, and so shows every edit.
+	// Without the history and the earlier states, the merge leaves nothing out itself, and so shows every edit.
 	input := merge.input
 	input.ReadHistory = nil
 	input.OldText = nil
+	input.BeforeDiscard = nil
 	merged := filemerge.MergeInFileOrder(input).Entries
 
 	values := filemerge.KeysOf(input.TableType, merged)
@@ -70,17 +75,19 @@ func (t *Tracker) makeBase(merge *Merge, leftOut []filemerge.LeftOut) error {
 	f := merge.File
 	f.Report.forgetKeysEditedIn(merge.input)
 	f.Report.addLeftOut(leftOut)
-	f.setBase(merge.input.Version, merge.result.OldText, merge.files)
+	f.setBase(merge.input.Version, merge.result, merge.files)
 	f.cache.base = merge.input.Version
 	f.endHold()
 	return nil
 }
 
 func (t *Tracker) storeVersions(merge *Merge) error {
-	if err := t.store.keepVersion(merge.File.Table, merge.input.Version); err != nil {
-		return err
+	for _, entries := range []*packed.Table{merge.input.Version, merge.result.OldText, merge.result.BeforeDiscard} {
+		if err := t.store.keepVersion(merge.File.Table, entries); err != nil {
+			return err
+		}
 	}
-	return t.store.keepVersion(merge.File.Table, merge.result.OldText)
+	return nil
 }
 
 // recoverPendingWrite takes step 3 for a write whose outcome was not recorded, or forgets that write if it has not happened.

@@ -1,8 +1,10 @@
 package filemerge
 
-// This file writes each edit of a version into the table. Two kinds of edits are left out:
+// This file writes each edit of a version into the table. Three kinds of edits are left out:
 //
 //   - A late deployment; see history.go.
+//   - An edit that only reverts a discarded version. Suppose that a job has emptied the file, and an operator has discarded that. When the
+//     real file returns, all its keys seem to be new, and would overwrite whatever people have changed in the table.
 //   - An edit that only repeats the old text, which is the text as it was at the migration. Suppose that somebody added bob@ with
 //     "postmap -i" years ago, so that only virtual.db has him. The next postmap would delete him on all relays, although nobody has
 //     edited his line. Only the first edit of such a key is in doubt:
@@ -30,6 +32,9 @@ type Input struct {
 	// OldText is the text of the migration, with all edits since. It is nil if it equals Base, as it usually does.
 	OldText *packed.Table
 
+	// BeforeDiscard has the KeysOf the base before a version was discarded, with all edits since. It is nil if that equals Base.
+	BeforeDiscard *packed.Table
+
 	// ReadHistory returns the past changes of some keys of the table. It may be nil.
 	ReadHistory func(keys []string) History
 }
@@ -37,8 +42,11 @@ type Input struct {
 // A Result is the outcome of a merge. The caller decides with Hold whether to write it.
 type Result struct {
 	Entries *packed.Table // the merged table
-	OldText *packed.Table // for the next merge, whose base is this version
 	LeftOut []LeftOut
+
+	// These are the inputs for the next merge, whose base is this version.
+	OldText       *packed.Table
+	BeforeDiscard *packed.Table
 
 	// Unordered has the patterns of the rules for which no certain place was found. If there are any, Entries is the unchanged table.
 	Unordered []string
@@ -68,16 +76,15 @@ func Merge(in Input) Result {
 	}
 	edits := editsOf(in.Base, in.Version, in.Table)
 	history := in.historyOf(edits)
-	result := Result{OldText: nextOldText(in), loss: lossOfKeys(in, edits)}
+	result := Result{
+		OldText:       withEdits(in.OldText, in.Base, in.Version),
+		BeforeDiscard: withEdits(in.BeforeDiscard, in.Base, in.Version),
+		loss:          lossOfKeys(in, edits),
+	}
 	table := in.Table.Edit()
 	for _, e := range edits {
 		wanted := in.mergedValue(e)
-		written := history.valueUnlessLate(in, e)
-		reason := api.LeftOutLate
-		if in.repeatsOldText(e) {
-			written = e.inTable
-			reason = api.LeftOutOldText
-		}
+		written, reason := in.valueToWrite(e, history)
 		if written != wanted {
 			result.LeftOut = append(result.LeftOut, LeftOut{Key: e.key, Value: wanted, Reason: reason})
 		}
@@ -126,24 +133,46 @@ func (in Input) mergedValue(e edit) Value {
 	return e.after
 }
 
-// repeatsOldText reports whether an edit deletes or changes a key only because the text has differed since before the migration. An addition
-// does not count, because it overwrites nothing that Postfix has obeyed.
-func (in Input) repeatsOldText(e edit) bool {
-	return in.OldText != nil && e.before.Exists && e.after == ValueOf(in.OldText, e.key)
+// valueToWrite is mergedValue without what is left out. The reason applies only if the two differ.
+func (in Input) valueToWrite(e edit, history History) (Value, api.LeftOutReason) {
+	// The old text may add a key, because that overwrites nothing that Postfix has obeyed.
+	repeatsOldText := in.OldText != nil && e.before.Exists && e.after == ValueOf(in.OldText, e.key)
+	revertsDiscard := in.BeforeDiscard != nil && e.after == ValueOf(in.BeforeDiscard, e.key)
+	switch {
+	case repeatsOldText:
+		return e.inTable, api.LeftOutOldText
+	case revertsDiscard:
+		return e.inTable, api.LeftOutDiscard
+	default:
+		return history.valueUnlessLate(in, e), api.LeftOutLate
+	}
 }
 
-// nextOldText returns Input.OldText for the next merge. Only the first edit of a key is in doubt.
-func nextOldText(in Input) *packed.Table {
-	if in.OldText == nil {
+// withEdits returns an earlier state of a file with the edits from base to version, so that only the first edit of a key is compared with
+// that state. The result is nil if the state is nil, or if no key is left in which it differs from the version.
+func withEdits(earlier, base, version *packed.Table) *packed.Table {
+	if earlier == nil {
 		return nil
 	}
-	editor := in.OldText.Edit()
-	for change := range fsm.Diff(in.Base, in.Version) {
+	editor := earlier.Edit()
+	for change := range fsm.Diff(base, version) {
 		write(editor, string(change.Key), valueFromBytes(change.New))
 	}
-	oldText := editor.Table()
-	if oldText.Digest() == in.Version.Digest() {
+	edited := editor.Table()
+	if edited.Digest() == version.Digest() {
 		return nil
 	}
-	return oldText
+	return edited
+}
+
+// AfterDiscard returns Input.BeforeDiscard for the next merge, if the version becomes the base without being written.
+func AfterDiscard(in Input) *packed.Table {
+	before := in.BeforeDiscard
+	if before == nil {
+		before = KeysOf(in.TableType, in.Base)
+	}
+	if before.Digest() == KeysOf(in.TableType, in.Version).Digest() {
+		return nil
+	}
+	return before
 }

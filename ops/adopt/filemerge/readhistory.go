@@ -109,3 +109,19 @@ func (l TableLog) OwnEditAfter(index uint64) uint64 {
 	}
 	return 0
 }
+
+// KeysChangedAfter returns those of some sorted keys whose permanent values are no longer as they were at a Raft index. It returns none if
+// the history does not reach back that far.
+func (l TableLog) KeysChangedAfter(index uint64, keys []string) []string {
+	present, exists := l.State.Table(l.Table)
+	if !exists || present.Version <= index {
+		return nil
+	}
+	past, _ := l.History.At(l.State, l.Table, index)
+	if past == nil {
+		return nil
+	}
+	before := KeysOf(past.Type, past.Permanent())
+	now := KeysOf(present.Type, present.Permanent())
+	return slices.DeleteFunc(slices.Clone(keys), func(key string) bool { return ValueOf(before, key) == ValueOf(now, key) })
+}

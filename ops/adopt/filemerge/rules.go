@@ -11,7 +11,6 @@ import (
 	"bytes"
 	"slices"
 
-	"postraft/ops/api"
 	"postraft/ops/tables/threeway"
 )
 
@@ -40,23 +39,24 @@ type ruleTexts struct {
 	version   []byte
 }
 
-// prepareRules returns the texts to merge, and the result without its entries. The version has no late edits.
+// prepareRules returns the texts to merge, and the result without its entries. The version lacks the edits that are left out.
 func prepareRules(in Input) (ruleTexts, Result) {
 	baseRules := KeysOf(in.TableType, in.Base)
-	edits := editsOf(baseRules, KeysOf(in.TableType, in.Version), KeysOf(in.TableType, in.Table))
-	result := Result{loss: lossOfRules(baseRules.Len(), edits)}
+	versionRules := KeysOf(in.TableType, in.Version)
+	edits := editsOf(baseRules, versionRules, KeysOf(in.TableType, in.Table))
+	result := Result{BeforeDiscard: withEdits(in.BeforeDiscard, baseRules, versionRules), loss: lossOfRules(baseRules.Len(), edits)}
 
 	in.HasLists = false // A rule is merged whole, even in a table of aliases.
 	history := in.historyOf(edits)
-	var latePatterns []string
+	var leftOutPatterns []string
 	for _, e := range edits {
-		if history.valueUnlessLate(in, e) != e.after {
-			latePatterns = append(latePatterns, e.key)
-			result.LeftOut = append(result.LeftOut, LeftOut{Key: e.key, Value: e.after, Reason: api.LeftOutLate})
+		if written, reason := in.valueToWrite(e, history); written != e.after {
+			leftOutPatterns = append(leftOutPatterns, e.key)
+			result.LeftOut = append(result.LeftOut, LeftOut{Key: e.key, Value: e.after, Reason: reason})
 		}
 	}
 	texts := ruleTexts{tableType: in.TableType, base: textOf(in.Base), table: textOf(in.Table), version: textOf(in.Version)}
-	return texts.withoutEditsOf(latePatterns), result
+	return texts.withoutEditsOf(leftOutPatterns), result
 }
 
 func (t ruleTexts) merge() threeway.Merge {

@@ -97,7 +97,8 @@ func (c *mergeCommand) printFile(ctx context.Context, file api.FileMerge, start 
 
 func (c *mergeCommand) printLastMerge(ctx context.Context, file api.FileMerge, start time.Time) {
 	last := file.Last
-	isNews := file.Outcome == api.MergeForce || start.Sub(last.Time) < recentMergeAge && !hasNewerVersion(file)
+	isRecent := start.Sub(last.Time) < recentMergeAge
+	isNews := file.Outcome == api.MergeForce || isRecent && !hasNewerVersion(file) && len(last.ChangedSince) == 0
 	switch {
 	case last.Index == 0 && last.IsEmpty():
 		c.PrintWrappedf("The last merge of %s (%s) has changed no entry of %s.", file.File, c.FormatTime(last.Time), file.Table)
@@ -107,6 +108,9 @@ func (c *mergeCommand) printLastMerge(ctx context.Context, file api.FileMerge, s
 		c.PrintWrappedf("The last merge of %s into %s was earlier (%s): %s.", file.File, file.Table, c.FormatTime(last.Time), last.Counts())
 	}
 	c.printKeys(last.KeyChanges)
+	if count := len(last.ChangedSince); count > 0 {
+		c.PrintWrapped("  changed again since: " + mergeclient.ListKeys(last.ChangedSince, count, maxShownKeys))
+	}
 	c.WarnOfProblems(api.Review{Problems: last.Problems, Notices: last.Warnings})
 	if last.Index == 0 {
 		return
