@@ -167,6 +167,8 @@ func TestClient_EveryRequest(t *testing.T) {
 
 	_, err = c.RecordAdoptedFiles(ctx, []api.AdoptedFile{{Table: "t", Path: "relative"}})
 	refused("an adopted file with a relative path", err, api.BadData)
+	_, err = c.MergeFiles(ctx, api.MergeRequest{Action: "unknown"})
+	refused("an unknown action for a held version", err, api.BadData)
 	unreadable, err := c.CheckFileAccess(ctx, []api.AdoptedFile{{Table: "t", Path: t.TempDir() + "/missing"}})
 	check("a file that the agent cannot read", unreadable["t"] != "", true, err)
 

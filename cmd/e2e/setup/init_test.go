@@ -122,9 +122,14 @@ func TestInit_Cluster(t *testing.T) {
 	if info, err := os.Stat(second.secret); err != nil || info.Mode().Perm()&0o027 != 0 {
 		t.Errorf("the secret file is not private: %v, %v", info, err)
 	}
-	if status := second.OK("status"); strings.Contains(status, "WARNING") || !strings.Contains(status, "2 voters") {
-		t.Errorf("two healthy nodes must have a note, and no warning:\n%s", status)
-	}
+	// On a busy machine, the new voter can miss a heartbeat and cause an election.
+	testkit.Eventually(t, "two healthy nodes have a note, and no warning", func() error {
+		status := second.Run("status").Out
+		if strings.Contains(status, "WARNING") || !strings.Contains(status, "2 voters") {
+			return errors.New(status)
+		}
+		return nil
+	})
 
 	for _, h := range []*host{first, second} {
 		h.write(h.config, h.read(h.config)+"log_level = warn\n")
