@@ -24,10 +24,11 @@ type Scope struct {
 	// Every matching key begins and ends with these texts, apart from its case. They are empty if nothing is known.
 	prefix, suffix string
 
-	// These are set by the first call of Covers, because most rules are never compared in that way.
-	isCompiled bool
-	compiled   *Rules   // nil if the rule is invalid
-	examples   []string // keys that the rule matches
+	// These are set by the first estimate, because most rules are never compared in that way.
+	isCompiled   bool
+	compiled     *Rules   // nil if the rule is invalid
+	examples     []string // keys that the rule matches
+	wholeDomains []string // examples of the domains in which it takes any local part; see catchall.go
 }
 
 // NewScope returns the scope of a rule, given its RuleText.Pattern and the IF lines that enclose it.
@@ -58,6 +59,28 @@ func (s *Scope) Covers(other *Scope) bool {
 	return len(other.examples) > 0
 }
 
+// IsCoveredBy reports whether some rules together seem to match every key that this one matches. It is false if no such key is known.
+func (s *Scope) IsCoveredBy(others []*Scope) bool {
+	s.compile()
+	for _, other := range others {
+		other.compile()
+	}
+	isLeftOver := func(key string) bool {
+		return s.matches(key) && !slices.ContainsFunc(others, func(other *Scope) bool { return other.matches(key) })
+	}
+	if len(s.examples) == 0 || slices.ContainsFunc(s.examples, isLeftOver) {
+		return false
+	}
+
+	// The others may leave a gap between the examples: next to one of their networks, or in another combination of an address's parts.
+	if s.typ == dict.TypeCIDR {
+		bordersOnGap := func(other *Scope) bool { return slices.ContainsFunc(ruleSamples(s.typ, other.pattern), isLeftOver) }
+		return !slices.ContainsFunc(others, bordersOnGap)
+	}
+	localParts := slices.Concat(strangers, localPartsOf(s.examples))
+	return !slices.ContainsFunc(addressesOf(localParts, domainsOf(s.examples)), isLeftOver)
+}
+
 func (s *Scope) compile() {
 	if s.isCompiled {
 		return
@@ -83,6 +106,7 @@ func (s *Scope) compile() {
 			keys = append(keys, ofCondition, ofRule+ofCondition, ofCondition+ofRule)
 		}
 	}
+	s.wholeDomains = s.findWholeDomains(keys)
 	s.examples = slices.DeleteFunc(keys, func(key string) bool { return key == "" || !s.matches(key) })
 }
 
@@ -152,7 +176,7 @@ func variants(re *syntax.Regexp) []string {
 			first := max(re.Rune[i], '!')
 			last := min(re.Rune[i+1], '~')
 			if first <= last {
-				texts = append(texts, string(first), string(last))
+				texts = append(texts, string(first), string((first+last)/2), string(last))
 			}
 		}
 	case syntax.OpCapture, syntax.OpAlternate:

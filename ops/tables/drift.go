@@ -37,9 +37,10 @@ func (d Drift) Len() int {
 // A Reversal is an entry, or a rule of a pattern table, that somebody else has changed, so that it differs from the file.
 type Reversal struct {
 	Table string  `json:"table"`
-	Key   string  `json:"key"`     // empty for a rule
-	Now   *string `json:"current"` // null if there is no entry
-	File  *string `json:"file"`    // likewise
+	Key   string  `json:"key"`              // empty for a rule
+	Now   *string `json:"current"`          // null if there is no entry
+	File  *string `json:"file"`             // likewise
+	IsNew bool    `json:"is_new,omitempty"` // the change has added the entry
 
 	// These describe that change, as in an Event. They are zero if the history no longer has it.
 	Index uint64    `json:"index,omitempty"`
@@ -137,6 +138,7 @@ func revertedEntries(search driftSearch, now time.Time) iter.Seq2[Reversal, auth
 				continue
 			}
 			reversal := Reversal{Table: search.name, Key: string(change.Key), Now: valueOrNull(change.Old), File: valueOrNull(change.New)}
+			reversal.IsNew = items.Base.Current().Value == nil
 			if !yield(reversal, authorQuery{key: reversal.Key, isTemporary: isTemporary}) {
 				return
 			}
@@ -164,7 +166,8 @@ func (p *Plan) revertedRules(search driftSearch) (iter.Seq2[Reversal, authorQuer
 			if change.Network.IsValid() {
 				sought.key = string(pattern.AppendNetwork(nil, change.Network))
 			}
-			if !yield(Reversal{Table: search.name, Now: lineOrNull(change.Current), File: lineOrNull(change.Wanted)}, sought) {
+			reversal := Reversal{Table: search.name, Now: lineOrNull(change.Current), File: lineOrNull(change.Wanted), IsNew: change.Base == ""}
+			if !yield(reversal, sought) {
 				return
 			}
 		}

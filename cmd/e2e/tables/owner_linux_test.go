@@ -75,7 +75,7 @@ func TestImport_AsksAfterMerge(t *testing.T) {
 	n.Must("press 1\n", "table", "import", "t", "-", "--merge")
 
 	declined := n.RunOnTerminal("no", "table", "import", "t", file)
-	clitest.Has(t, declined.Out, "jobs was changed by n1", "press was changed by n1")
+	clitest.Has(t, declined.Out, "jobs was added by n1", "press was added by n1")
 	n.Finds("t", "jobs", "1")
 }
 
@@ -92,7 +92,7 @@ func TestImport_AsksAfterApply(t *testing.T) {
 	n.Must("", "apply", dir)
 
 	declined := n.RunOnTerminal("no", "table", "import", "t", file)
-	clitest.Has(t, declined.Out, "jobs was changed by n1")
+	clitest.Has(t, declined.Out, "jobs was added by n1")
 	n.Finds("t", "jobs", "1")
 }
 
@@ -110,7 +110,7 @@ func TestImport_ChangesOfOthers(t *testing.T) {
 	if declined.Code != cli.ExitUsage {
 		t.Errorf("declined: %+v", declined)
 	}
-	clitest.Has(t, declined.Out, "jobs was changed by n1", "--force")
+	clitest.Has(t, declined.Out, "jobs was added by n1", "--force")
 	n.Finds("t", "jobs", "secret")
 
 	// An entry that is added while the question waits causes another question.

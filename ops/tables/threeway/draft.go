@@ -20,6 +20,10 @@ type draft struct {
 	lines      []*draftLine
 	byID       map[ruleID]*draftLine
 	candidates *candidateIndex
+
+	// These belong to the search in hiddenrules.go.
+	liftedAbove map[*draftLine][]*draftLine // the rules that must precede a line, or they would be hidden
+	ordersTried int
 }
 
 // A draftLine is a line of the merged text.
@@ -27,6 +31,7 @@ type draftLine struct {
 	*rule
 	index    int // in draft.lines
 	presence presence
+	replaced []ruleID // the rules of the base whose place it has
 
 	inBase, inCurrent, inWanted place
 }
@@ -45,7 +50,7 @@ func (r *Rules) newDraft(pick func(ruleID) *rule) *draft {
 	replacedInCurrent := r.current.replacementsSince(r.base)
 	replacedInWanted := r.wanted.replacementsSince(r.base)
 
-	d := &draft{Rules: r, byID: map[ruleID]*draftLine{}}
+	d := &draft{Rules: r, byID: map[ruleID]*draftLine{}, liftedAbove: map[*draftLine][]*draftLine{}}
 	for _, id := range r.draftOrder(replacedInWanted) {
 		picked := pick(id)
 		if picked == nil {
@@ -77,6 +82,7 @@ func (r *Rules) newDraftLine(picked *rule, replacedInCurrent, replacedInWanted r
 	return &draftLine{
 		rule:      picked,
 		presence:  presence,
+		replaced:  replaced,
 		inBase:    r.base.placeOf(id, replaced),
 		inCurrent: r.current.placeOf(id, replaced),
 		inWanted:  r.wanted.placeOf(id, replaced),

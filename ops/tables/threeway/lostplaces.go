@@ -22,6 +22,7 @@ func (r *Rules) lostPlaces() map[ruleID]bool {
 	}
 
 	lost := map[ruleID]bool{}
+	narrowed := map[*rule]bool{} // added rules that lose some keys to another rule
 	for upper, lower := range r.reorderedPairs() {
 		canDecideLookup := !givesSameAnswer(upper, lower) && r.mayOverlap(upper, lower)
 		if !canDecideLookup {
@@ -32,6 +33,13 @@ func (r *Rules) lostPlaces() map[ruleID]bool {
 			lost[r.blameForSwap(upper, lower, isMoved)] = true
 		case r.isAddedInCurrent(lower.ruleID) && r.covers(upper, lower):
 			lost[lower.ruleID] = true
+		case r.isAddedInCurrent(lower.ruleID) && lower.pattern != "":
+			narrowed[lower] = true
+		}
+	}
+	for line := range narrowed {
+		if !lost[line.ruleID] && r.isHiddenIn(r.wanted, line) && !r.isHiddenIn(r.current, line) {
+			lost[line.ruleID] = true // Several rules hide it together.
 		}
 	}
 	return lost

@@ -86,6 +86,38 @@ func TestRules_Order(t *testing.T) {
 		"we copy their ban below the exception": {
 			base: "::9 1; ::1 3", theirs: "::/126 2; ::1 3; ::9 1", ours: "::9 1; ::1 3; ::/126 2", want: "::9 1; ::1 3; ::/126 2",
 		},
+		"two rules hide theirs together": {
+			theirs: "/^(hr|jobs)@x$/ 1", ours: "/^h.*@x$/ 2; /^j.*@x$/ 3", want: "/^(hr|jobs)@x$/ 1; /^h.*@x$/ 2; /^j.*@x$/ 3",
+		},
+		"an old and a new rule hide ours together": {
+			base: "/^h/ 1", theirs: "/^j.*@x$/ 2; /^h/ 1", ours: "/^h/ 1; /^(hr|jobs)@x$/ 3", want: "/^h/ 1; /^(hr|jobs)@x$/ 3; /^j.*@x$/ 2",
+		},
+		"two rules leave one key of theirs": {
+			theirs: "/^(a|b)@(x|y)$/ 1", ours: "/^a@/ 2; /^[bc]@x$/ 3", want: "/^a@/ 2; /^[bc]@x$/ 3; /^(a|b)@(x|y)$/ 1",
+		},
+		"exceptions at both ends of a range": {
+			theirs: "/^u[0-9]@x$/ 1", ours: "/^u0@x$/ 2; /^u9@x$/ 3", want: "/^u0@x$/ 2; /^u9@x$/ 3; /^u[0-9]@x$/ 1",
+		},
+		"two exceptions cancel their rule":       {theirs: "/^(a|b)@x$/ 1", ours: "/^a@x$/ 2; /^b@x$/ 3", want: doubt},
+		"two halves cancel their network":        {theirs: "::/126 1", ours: "::/127 2; ::2/127 2", want: doubt},
+		"their halves cancel our network":        {theirs: "::/127 2; ::2/127 2", ours: "::/126 1", want: doubt},
+		"we copy their network below its halves": {theirs: "::/126 1", ours: "::/127 2; ::2/127 2; ::/126 1", want: doubt},
+		"our replacement would be hidden if it followed their move": {
+			base: "/^a@/ 1; /./ 2; /^b@x$/ 3", theirs: "/^a@/ 1; /^b@x$/ 3; /./ 2", ours: "/^a@/ 1; /^(a|b)@x$/ 4; /^b@x$/ 3",
+			want: "/^a@/ 1; /^(a|b)@x$/ 4; /^b@x$/ 3",
+		},
+		"two halves agree with the whole":        {theirs: "::/126 1", ours: "::/127 1; ::2/127 1", want: "::/127 1; ::2/127 1; ::/126 1"},
+		"our catch-all widens one above their rule": {
+			base: "/@x$/ 1", theirs: "/@x$/ 1; /^p@/ 2", ours: "/@(x|y)$/ 1", want: "/@(x|y)$/ 1; /^p@/ 2",
+		},
+		"our catch-all stands where we delete a rule": {
+			base: "/^old@x$/ 1", theirs: "/^old@x$/ 1; /^p@/ 2", ours: "/@x$/ 3", want: "/^p@/ 2; /@x$/ 3",
+		},
+		"our catch-all is for another domain": {theirs: "/^p@(y|z)$/ 1", ours: "/@x$/ 2", want: "/@x$/ 2; /^p@(y|z)$/ 1"},
+		"two catch-alls":                      {theirs: "/@(x|y)$/ 1", ours: "/@(y|z)$/ 2", want: "/@(y|z)$/ 2; /@(x|y)$/ 1"},
+		"rules for host names": {
+			theirs: `/^mail\./ 1`, ours: `/\.x\.org$/ 2`, want: `/\.x\.org$/ 2; /^mail\./ 1`,
+		},
 		"their ban hides a rule that precedes ours": {
 			base: "::1 1", theirs: "::/120 2; ::1 1", ours: "::1 1; ::/126 3", want: doubt,
 		},
@@ -109,6 +141,29 @@ func TestRules_Order(t *testing.T) {
 		}
 		if isRefused || !slices.Equal(applied, lines(test.want)) {
 			t.Errorf("%s: the apply gives %q; it is refused: %t", name, applied, isRefused)
+		}
+	}
+}
+
+// TestRules_CatchAllLast ensures that a new catch-all goes below a new rule for particular local parts, whichever side is later.
+func TestRules_CatchAllLast(t *testing.T) {
+	const base = `/^a@x\.org$/ ann`
+	catchAlls := []string{`/@x\.org$/`, `/^.+@x\.org$/`, `/^[^@]+@(y|x)\.org$/`, `!/^(a|b)@/`, `/^(?!postmaster@).*@x\.org$/`}
+	particulars := []string{`/^pay@/`, `/^pay/`, `/payroll/`, `/^pay@x\.org/`, `/^pay@x.org$/`, `/^pay@x\.org$/`, `/^pay@x\.(com|org)$/`,
+		`/^(?!test)pay\w*@x\.org$/`, `/^(\w+)\.\1@x\.org$/`}
+	for _, catchAll := range catchAlls {
+		for _, particular := range particulars {
+			wide := lines(base + "; " + catchAll + " office")
+			narrow := lines(base + "; " + particular + " pat")
+			want := lines(base + "; " + particular + " pat; " + catchAll + " office")
+			for _, sides := range [][2][]byte{{wide, narrow}, {narrow, wide}} {
+				rules := NewRules(dict.TypePCRE, lines(base), sides[0], sides[1])
+				edit := rules.Merge().Text
+				applied := rules.MergePreferringWanted()
+				if !slices.Equal(edit, want) || !slices.Equal(applied, want) || isApplyRefused(dict.TypePCRE, lines(base), sides[0], applied) {
+					t.Errorf("theirs %q, ours %q: the edit gives %q, and the apply %q", sides[0], sides[1], edit, applied)
+				}
+			}
 		}
 	}
 }
@@ -167,9 +222,9 @@ func (u universe) answer(patterns []string, key string) string {
 	return ""
 }
 
-// hides reports whether a pattern matches all keys of another.
-func (u universe) hides(outer, inner string) bool {
-	return !slices.ContainsFunc(u.matches[inner], func(key string) bool { return !slices.Contains(u.matches[outer], key) })
+// isHidden reports whether a pattern of a list answers no key.
+func (u universe) isHidden(patterns []string, line string) bool {
+	return !slices.ContainsFunc(u.keys, func(key string) bool { return u.answer(patterns, key) == line })
 }
 
 // text gives each pattern a result of its own.
@@ -200,15 +255,10 @@ func (u universe) edit(random *rand.Rand, base []string) []string {
 	return edited
 }
 
-// hiddenNewRule returns a new rule of one side that the merge has put behind a rule that hides it, unless that side has done so itself.
+// hiddenNewRule returns a new rule that answers some key on its own side, but none after the merge.
 func (u universe) hiddenNewRule(base, side, merged []string) string {
-	for i, line := range side {
-		isHiddenBy := func(earlier string) bool { return u.hides(earlier, line) }
-		if slices.Contains(base, line) || slices.ContainsFunc(side[:i], isHiddenBy) {
-			continue
-		}
-		position := slices.Index(merged, line)
-		if position < 0 || slices.ContainsFunc(merged[:position], isHiddenBy) {
+	for _, line := range side {
+		if !slices.Contains(base, line) && !u.isHidden(side, line) && u.isHidden(merged, line) {
 			return line
 		}
 	}
@@ -223,6 +273,8 @@ func TestRules_RandomOverlaps(t *testing.T) {
 		newUniverse(t, dict.TypeCIDR, "::/124 ::/126 ::4/126 ::1 ::5 ::9 ::20 !::/124", "::0 ::1 ::4 ::5 ::8 ::9 ::20 ::30"),
 		newUniverse(t, dict.TypeRegexp, "/^a@x$/ /^b@x$/ /^a@y$/ /^c@z$/ /^(a|b)@x$/ /@x$/ /@y$/ /@(x|y)$/ /^a@/ /./",
 			"a@x b@x c@x a@y c@y a@z c@z d@z"),
+		newUniverse(t, dict.TypeRegexp, "/^(a|b)@x$/ /^(b|c)@x$/ /^(c|d)@x$/ /^(a|d)@x$/ /^a@/ /^b@/ /^e@y$/ /^f@y$/ /@x$/",
+			"a@x b@x c@x d@x e@x a@y b@y e@y f@y"),
 	} {
 		const rounds = 300
 		random := rand.New(rand.NewPCG(1, 2))

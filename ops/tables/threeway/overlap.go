@@ -45,6 +45,14 @@ func (r *Rules) covers(outer, inner *rule) bool {
 	return r.scopeOf(outer).Covers(r.scopeOf(inner))
 }
 
+// isCatchAllFor reports whether a rule such as /@example$/ would take the mail of one such as /^pat@/.
+func (r *Rules) isCatchAllFor(wide, particular *rule) bool {
+	if wide.isNetwork() || wide.isCondition() || particular.isCondition() {
+		return false
+	}
+	return r.scopeOf(wide).IsCatchAllFor(r.scopeOf(particular))
+}
+
 // givesSameAnswer reports whether it makes no difference which of two rules matches a key. A result with $1 depends on its pattern.
 func givesSameAnswer(a, b *rule) bool {
 	return !a.isCondition() && !b.isCondition() && a.result == b.result && !strings.Contains(a.result, "$")

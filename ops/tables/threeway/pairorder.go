@@ -12,6 +12,8 @@ package threeway
 //
 // Invariant: a replacement is only a guess, so following its move never hides a rule, and never puts an order in doubt.
 
+import "slices"
+
 // orderFromTexts returns the order that the three texts together give two lines.
 func (d *draft) orderFromTexts(a, b *draftLine) order {
 	base := orderOfPlaces(a.inBase, b.inBase)
@@ -26,7 +28,8 @@ func (d *draft) orderFromTexts(a, b *draftLine) order {
 
 	// Only one edit has both lines. The other edit has the line that one of them replaces, and disagrees about the order.
 	isClearMove := base != unordered && merged != inDoubt
-	if isClearMove && !d.hidesEither(merged, a.rule, b.rule) {
+	isLifted := slices.Contains(d.liftedAbove[a], b) || slices.Contains(d.liftedAbove[b], a) // The move would help to hide one.
+	if isClearMove && !isLifted && !d.hidesEither(merged, a.rule, b.rule) {
 		return merged
 	}
 	return byAuthor

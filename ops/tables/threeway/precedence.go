@@ -9,6 +9,8 @@ package threeway
 //
 // Invariant: a new rule is put below a rule that hides it only if its author has written the two in that order.
 
+import "slices"
+
 // requiredOrder returns the order that two lines must have in the merged text. Neither may be blank or a comment. Lines that are
 // unordered may stay as the draft has them.
 func (d *draft) requiredOrder(a, b *draftLine) order {
@@ -18,6 +20,12 @@ func (d *draft) requiredOrder(a, b *draftLine) order {
 	if areFromDifferentEdits(a, b) {
 		if byWidth := d.narrowerFirst(a.rule, b.rule); byWidth != unordered {
 			return byWidth
+		}
+		if d.isNewCatchAllFor(a, b) {
+			return bBeforeA
+		}
+		if d.isNewCatchAllFor(b, a) {
+			return aBeforeB
 		}
 	}
 	if givesSameAnswer(a.rule, b.rule) {
@@ -58,6 +66,18 @@ func (d *draft) narrowerFirst(a, b *rule) order {
 	default:
 		return unordered
 	}
+}
+
+// isNewCatchAllFor reports whether one rule takes any local part of a domain in which another names particular ones. It is false if that
+// was already so with a line that either replaces, because an author has then seen the pair, and has chosen its order.
+func (d *draft) isNewCatchAllFor(wide, particular *draftLine) bool {
+	if !d.isCatchAllFor(wide.rule, particular.rule) {
+		return false
+	}
+	wasCatchAll := func(old ruleID) bool { return d.isCatchAllFor(d.base.find(old), particular.rule) }
+	wasParticular := func(old ruleID) bool { return d.isCatchAllFor(wide.rule, d.base.find(old)) }
+	hasChosenOrder := d.orderFromTexts(wide, particular) != unordered
+	return !hasChosenOrder || !slices.ContainsFunc(wide.replaced, wasCatchAll) && !slices.ContainsFunc(particular.replaced, wasParticular)
 }
 
 // hidesNewRule reports whether putting upper above lower hides a new rule, which the author of that rule has not done.

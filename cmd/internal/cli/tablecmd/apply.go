@@ -287,7 +287,19 @@ func describeReversal(s *screen.Screen, r tables.Reversal) string {
 	if r.Index == 0 {
 		return fmt.Sprintf("%s may have been changed by others, which the history no longer shows: %s", subject, values)
 	}
-	return fmt.Sprintf("%s was changed %s: %s", subject, describeOrigin(s, r), values)
+	return fmt.Sprintf("%s was %s %s: %s", subject, verbFor(r), describeOrigin(s, r), values)
+}
+
+// verbFor says what others have done to an entry.
+func verbFor(r tables.Reversal) string {
+	switch {
+	case r.Now == nil:
+		return "deleted"
+	case r.IsNew:
+		return "added"
+	default:
+		return "changed"
+	}
 }
 
 // describeOrigin returns a phrase such as "by mx2 (ann) in change 61 (today 14:02, console)", with the number and the time that

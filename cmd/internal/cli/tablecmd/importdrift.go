@@ -4,7 +4,7 @@ package tablecmd
 // called drift. A person at a terminal is asked first:
 //
 //	The import deletes or reverts 1 change that others have made since the last import:
-//	  jobs@example.com was changed by mx2 (ann) in change 61 (...): the table has ann@example.net, the file has none
+//	  jobs@example.com was added by mx2 (ann) in change 61 (...): the table has ann@example.net, the file has none
 //	Import anyway? Type yes:
 //
 // A nightly job must not stop because somebody has written, so without a terminal the import goes ahead, and warns of each entry.
