@@ -31,6 +31,8 @@ const (
 
 	errLostPermanent = wording.FormError("Nothing was saved: the recipients for afterwards only apply if the entry expires and is not deleted.")
 
+	errEndlessDeparture = wording.FormError("Nothing was saved: the forward for a person who has left needs an end, which may be years away.")
+
 	errEmptyPermanent = wording.FormError("Nothing was saved: enter the recipients for afterwards, or tick “Delete it when it expires”.")
 )
 
@@ -66,6 +68,9 @@ type entryForm struct {
 
 	// Others are the forwards for the other addresses of a departed person. They follow the recipients and the expiry of this entry.
 	Others []people.Entry
+
+	// NeedsEnd is true for the forward of a departed person. Without an expiry, nothing would tell it from a list with one member.
+	NeedsEnd bool
 
 	write tables.WriteEntry // what the submitted form asks for
 }
@@ -221,16 +226,14 @@ func readEntryForm(r *request) *entryForm {
 	return form
 }
 
-// findOthers sets Others.
+// findOthers sets Others and NeedsEnd.
 func (f *entryForm) findOthers(r *request) error {
 	if f.New || !f.Purpose.List {
 		return nil
 	}
 	// The other forwards are not covered by Seen, so they must be read from current tables.
 	return r.Session.WithQuorum(r.Context(), func(context.Context) error {
-		var err error
-		f.Others, err = findOtherForwards(r, string(r.FoldedKey()), r.Session.Item(r.Table, r.FoldedKey()))
-		return err
+		return f.findOtherForwards(r, string(r.FoldedKey()), r.Session.Item(r.Table, r.FoldedKey()))
 	})
 }
 
@@ -245,6 +248,9 @@ func (f *entryForm) parse(r *request) error {
 	f.write.Value = []byte(f.parseValue(f.Text))
 	if err := r.Session.RequireKey(r.Table, f.write.Key); err != nil {
 		return err
+	}
+	if f.NeedsEnd && f.Expires == "" {
+		return errEndlessDeparture
 	}
 	var err error
 	f.write.Details, err = f.Zone.details(r, f.Expires)

@@ -77,7 +77,7 @@ func showEntry(r *request) (response, error) {
 	if page.Purpose.List {
 		page.OffersHoliday = page.CanForward && page.Route != nil && !hasLeft(r, page.Key)
 		page.AfterForward = describeEndOfForward(r, page.Key)
-		page.Others, err = findOtherForwards(r, page.Key, r.Session.Item(r.Table, []byte(page.Key)))
+		err = page.findOtherForwards(r, page.Key, r.Session.Item(r.Table, []byte(page.Key)))
 	}
 	return show(page), err
 }

@@ -13,6 +13,7 @@ import (
 	"postraft/dict"
 	"postraft/fsm"
 	"postraft/ops/console/wording"
+	"postraft/ops/helpdesk/people"
 )
 
 // describeListsNotRejoined returns the warning for the undone change at a raft index. It returns "" if all removed members are back.
@@ -41,7 +42,11 @@ func findListsNotRejoined(r *request, records []fsm.TableRecord) map[string][]st
 		if wasDeleted || !isAlias || slices.Contains(personAddresses, list) {
 			continue
 		}
-		for _, member := range stillRemoved(record.Change, r.Session.Item(record.Table, record.Key)) {
+		removed := stillRemoved(record.Change, r.Session.Item(record.Table, record.Key))
+		if len(removed) == 0 || wasPersonalForward(r, record) {
+			continue
+		}
+		for _, member := range removed {
 			if len(personAddresses) > 0 {
 				// A departure removes only one person, so each removed member is one of that person's addresses.
 				member = personAddresses[0]
@@ -50,6 +55,23 @@ func findListsNotRejoined(r *request, records []fsm.TableRecord) map[string][]st
 		}
 	}
 	return listsByMember
+}
+
+// wasPersonalForward reports whether a record has changed the forward for a holiday or a departure. Its recipients were no members, and
+// "Add to a list" would give them a colleague's mail permanently.
+func wasPersonalForward(r *request, record fsm.TableRecord) bool {
+	if record.OldItem().Permanent.Value != nil {
+		return false
+	}
+	if people.IsDepartureForward(record.OldItem()) {
+		return true
+	}
+	var isList bool
+	err := r.desk().WithPeople(r.Context(), func(directory *people.Directory) error {
+		isList = len(directory.Members(string(record.Key))) > 0
+		return nil
+	})
+	return err == nil && !isList
 }
 
 // formatNotRejoined returns a sentence for each of the first maxWarningItems members, and counts the rest.

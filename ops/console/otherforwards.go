@@ -12,22 +12,21 @@ import (
 	"postraft/ops/helpdesk/people"
 )
 
-// findOtherForwards returns the forwards that change together with an alias in the request's table.
-func findOtherForwards(r *request, key string, item dict.Item) ([]people.Entry, error) {
+// findOtherForwards sets Others and NeedsEnd for an alias in the request's table.
+func (f *entryForm) findOtherForwards(r *request, key string, item dict.Item) error {
 	if !item.IsTemporary() {
-		return nil, nil
+		return nil
 	}
 	alias := people.Entry{Table: r.Table, Key: key, Item: item}
 	isFromPersonPage := r.field("person") != "" // The buttons in person.html add this field.
 
-	var others []people.Entry
-	err := r.desk().WithPeople(r.Context(), func(directory *people.Directory) error {
+	return r.desk().WithPeople(r.Context(), func(directory *people.Directory) error {
 		if isFromPersonPage {
-			others = directory.FindDepartureForwards(key).SiblingsOf(alias)
+			f.Others = directory.FindDepartureForwards(key).SiblingsOf(alias)
 		} else {
-			others = directory.OtherForwards(alias)
+			f.Others = directory.OtherForwards(alias)
 		}
+		f.NeedsEnd = directory.IsMainForward(alias) || len(f.Others) > 0
 		return nil
 	})
-	return others, err
 }

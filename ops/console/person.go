@@ -44,6 +44,7 @@ type personPage struct {
 	MoreLists int
 
 	IsInUse bool // the address has a mailbox or an alias, so it cannot be given to a new person
+	HasLeft bool
 
 	Entries entryList // of the address in all other tables
 	History changeList
@@ -104,6 +105,7 @@ func showPerson(r *request) (response, error) {
 		Outside:    person.Outside,
 		Remarks:    person.Remarks,
 		IsInUse:    person.IsInUse,
+		HasLeft:    hasLeft,
 		Entries:    listEntries(r, entriesOfKey(r, otherTables, person.Address), ""),
 	}
 	for _, group := range forwards {

@@ -172,6 +172,10 @@ func (p *undoPage) send(r *request, opts service.WriteOptions) (service.Result, 
 		if p.key != nil {
 			return r.Session.UndoEntry(ctx, tables.UndoEntry{Table: r.Table, Key: p.key, Index: p.index, Amend: people.AmendDeparture}, opts)
 		}
-		return r.Session.Undo(ctx, tables.UndoChange{Index: p.index, KeepModified: true, Amend: people.AmendDeparture}, opts)
+		amend, err := r.desk().AmenderFor(ctx, p.index)
+		if err != nil {
+			return service.Result{}, err
+		}
+		return r.Session.Undo(ctx, tables.UndoChange{Index: p.index, KeepModified: true, Amend: amend}, opts)
 	})
 }

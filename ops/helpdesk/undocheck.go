@@ -58,6 +58,25 @@ func (d *Desk) CheckUndo(ctx context.Context, index uint64, dryRun service.Resul
 	return d.WithPeople(ctx, undo.Check)
 }
 
+// AmenderFor returns the tables.Amender for the undo of the whole change at a raft index; see people.Directory.AmenderFor.
+func (d *Desk) AmenderFor(ctx context.Context, index uint64) (tables.Amender, error) {
+	records, err := d.RecordsAt(index)
+	if err != nil {
+		return people.AmendDeparture, nil // The undo itself says why the history lacks the change.
+	}
+	changesForward := func(record fsm.TableRecord) bool { return !record.Whole && people.IsDepartureForward(record.OldItem()) }
+	if len(records) > maxCheckedUndoEntries || !slices.ContainsFunc(records, changesForward) {
+		return people.AmendDeparture, nil
+	}
+	change := d.PastChange(ctx, records)
+	var amend tables.Amender
+	err = d.WithPeople(ctx, func(directory *people.Directory) error {
+		amend = directory.AmenderFor(change, d.tablesAt(index))
+		return nil
+	})
+	return amend, err
+}
+
 // changesAfter returns the people.PlannedUndo.LaterChanges for a raft index.
 func (d *Desk) changesAfter(index uint64) (func(address string) []people.LaterChange, error) {
 	newestFirst, err := d.Changes(tables.Filter{NoCaches: true})

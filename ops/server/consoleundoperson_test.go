@@ -108,6 +108,20 @@ func TestConsole_UndoOvertaken(t *testing.T) {
 			later:   func(r *remote) string { return r.save(forwardPath, "address", rosa, "to", anna, "until", "7d") },
 		},
 		"a new name joins a list": {earlier: rename, later: rosaJoins},
+		"a new name departs": {
+			earlier: rename,
+			later: func(r *remote) string {
+				return r.save("/departure", "address", rosa, "outcome", "forward", "successor", anna, "until", "2099-01-08")
+			},
+		},
+		"a new name is rejected": {
+			earlier: rename,
+			later:   func(r *remote) string { return r.save("/departure", "address", rosa, "outcome", "reject") },
+		},
+		"a new name changes again": {
+			earlier: rename,
+			later:   func(r *remote) string { return r.save("/name-change", "address", rosa, "new_address", "rose@example.com") },
+		},
 		"a new person joins a list": {
 			earlier: func(r *remote) string { return r.save("/arrival", "address", rosa) },
 			later:   rosaJoins,
@@ -165,5 +179,73 @@ func TestConsole_HistoryOfEndDate(t *testing.T) {
 
 		r.save(r.save(r.save("/arrival", "address", "kim@example.com", "aliases", "k@example.com")))
 		r.shows(false, "undid the departure", "/changes")
+	})
+}
+
+// TestConsole_UndoDepartureOfSuccessor ensures that two departures, of a person and then of her successor, can be undone in that order.
+func TestConsole_UndoDepartureOfSuccessor(t *testing.T) {
+	t.Parallel()
+	const sam = "sam@example.com"
+	for name, outcome := range map[string][]string{
+		"rejected":  {"outcome", "reject"},
+		"forwarded": {"outcome", "forward", "successor", colleague, "until", "2099-01-08"},
+	} {
+		simulateSubtest(t, name, func(t *testing.T) {
+			r := newRitasDesk(t)
+			r.put("recipients", sam, "OK")
+			r.put("aliases", "s@example.com", sam)
+			undoRita := r.save("/departure", "address", rita, "outcome", "forward", "successor", sam, "until", "2099-01-08")
+			undoSam := r.save("/departure", append([]string{"address", sam}, outcome...)...)
+			r.save(undoRita)
+			r.send(200, "Undo the change", undoSam)
+			if done := unfoldedText(r.confirm(undoSam)); strings.Contains(done, "has not rejoined") {
+				t.Errorf("the confirmation is: %s", done)
+			}
+			r.delivers(rita, rita)
+			r.delivers(nickname, rita)
+			r.delivers(sam, sam)
+		})
+	}
+}
+
+// TestConsole_UndoDepartureOfStandIn ensures that a holiday forward ends with its only stand-in, and is never taken for a list to rejoin.
+func TestConsole_UndoDepartureOfStandIn(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		const sam = "sam@example.com"
+		r := newRitasDesk(t)
+		r.put("recipients", sam, "OK")
+		r.save(forwardPath, "address", rita, "to", sam, "until", "7d", "keep_copy", "on")
+		r.delivers(rita, rita, sam)
+		undo := r.save("/departure", "address", sam, "outcome", "reject")
+		r.shows(false, "is forwarded to", "/person?address="+rita)
+		r.save(undo)
+		r.delivers(rita, rita, sam)
+
+		undo = r.save("/departure", "address", sam, "outcome", "forward", "successor", colleague, "until", "2099-01-08")
+		r.editForward("do", "end")
+		if done := unfoldedText(r.confirm(undo)); strings.Contains(done, "has not rejoined") {
+			t.Errorf("the confirmation is: %s", done)
+		}
+	})
+}
+
+// TestConsole_DepartedStaysDeparted ensures that no form turns a departed person into a list, and that her page offers no change of name.
+func TestConsole_DepartedStaysDeparted(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		r := newRitasDesk(t)
+		r.shows(true, "Change of name", "/person?address="+rita)
+		r.departRita()
+		r.shows(false, "Change of name", "/person?address="+rita)
+
+		_, page, _ := strings.Cut(r.shows(false, "Empty means never", ritasEntry), `id="form"`)
+		if location, refusal := r.insist(ritasEntry, hidden(page, "expires", "")...); location != "" || !strings.Contains(refusal, "needs an end") {
+			t.Errorf("without an end, the form leads to %q, and says: %s", location, refusal)
+		}
+		r.shows(true, "End it now", "/person?address="+rita)
+
+		// One of her other addresses can still pass to the successor permanently.
+		nicknameEntry := "/tables/aliases/entry?exact&key=" + nickname
+		_, page, _ = strings.Cut(r.shows(true, "Empty means never", nicknameEntry), `id="form"`)
+		r.save(nicknameEntry, hidden(page, "expires", "")...)
 	})
 }

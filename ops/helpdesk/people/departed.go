@@ -83,10 +83,15 @@ func (d *Directory) FindDepartureForwards(address string) DepartureForwards {
 // OtherForwards returns the forwards that change together with an alias. In the example, a change of carol@ also applies to c.lind@.
 // A change of c.lind@ applies to nothing else, because that is not her main address.
 func (d *Directory) OtherForwards(alias Entry) []Entry {
-	if d.departedPersonOf(alias) != alias.Key {
+	if !d.IsMainForward(alias) {
 		return nil
 	}
 	return d.FindDepartureForwards(alias.Key).SiblingsOf(alias)
+}
+
+// IsMainForward reports whether an alias is the forward for the main address of a departed person.
+func (d *Directory) IsMainForward(alias Entry) bool {
+	return d.departedPersonOf(alias) == alias.Key
 }
 
 // otherForwardedAddresses returns the keys of OtherForwards, for the main address of a departed person.
@@ -154,7 +159,7 @@ func AmendDeparture(earlier fsm.Change, current dict.Item) fsm.Change {
 
 // startsDepartureForward reports whether the change of an alias gives it the forward of a departure, which it did not have before.
 func startsDepartureForward(before, after dict.Item) bool {
-	return addressInDepartureNote(after.Temporary.Note) != "" && before.Temporary.Note != after.Temporary.Note
+	return IsDepartureForward(after) && before.Temporary.Note != after.Temporary.Note
 }
 
 // addressInDepartureNote returns the address in a note that a departure has written. It returns "" for a note that a person has

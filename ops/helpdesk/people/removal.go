@@ -41,7 +41,11 @@ func (p *departurePlanner) passToHeir(forward Entry) {
 	if heir == p.addressOf(forward.Place) {
 		heir = "" // Nobody stands in for themselves.
 	}
-	p.set(forward.Place, withValues(forward.Item, forward.Permanent.Value, p.person.replacedIn(forward.Temporary, heir)))
+	recipients := p.person.replacedIn(forward.Temporary, heir)
+	if address := p.addressOf(forward.Place); string(recipients) == address && p.permanentHop(address).Key == "" {
+		recipients = nil // Only the copy for the own mailbox is left, which gets the mail without any alias.
+	}
+	p.set(forward.Place, withValues(forward.Item, forward.Permanent.Value, recipients))
 }
 
 // returnToMailbox makes sure that a colleague gets their own mail once their forward is deleted. If that forward has hidden a catch-all or an

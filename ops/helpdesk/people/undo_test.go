@@ -1,6 +1,7 @@
 package people_test
 
 import (
+	"strings"
 	"testing"
 
 	"postraft/ops/api"
@@ -21,7 +22,7 @@ func testPlannedUndoCheck(t *testing.T, s site) {
 	leaving := people.Leaving{Address: "carol@x.test", List: api.Place{Table: "virtual", Key: "team@x.test"}}
 	for name, test := range map[string]struct {
 		undone    people.Event
-		later     string // edits
+		later     string // edits; a | separates two changes
 		isRefused bool
 	}{
 		"an unrelated change":        {undone: rename, later: "virtual new@x.test erin@x.test"},
@@ -31,6 +32,7 @@ func testPlannedUndoCheck(t *testing.T, s site) {
 		"another successor":          {undone: departure, later: "virtual carol@x.test ~erin@x.test"},
 		"a permanent forward":        {undone: departure, later: "virtual carol@x.test dave@x.test", isRefused: true},
 		"the member has left":        {undone: leaving, later: "users carol@x.test", isRefused: true},
+		"the member has a namesake":  {undone: leaving, later: "users carol@x.test | users carol@x.test OK", isRefused: true},
 		"the member is on holiday":   {undone: leaving, later: "virtual carol@x.test ~dave@x.test"},
 	} {
 		s.reset(t, "virtual team@x.test carol@x.test, erin@x.test")
@@ -39,8 +41,10 @@ func testPlannedUndoCheck(t *testing.T, s site) {
 		if err != nil {
 			t.Fatalf("%s: %v", name, err)
 		}
-		if _, err := desk.Batch(t.Context(), parseEdits(test.later), service.WriteOptions{}); err != nil {
-			t.Fatalf("%s: %v", name, err)
+		for edits := range strings.SplitSeq(test.later, "|") {
+			if _, err := desk.Batch(t.Context(), parseEdits(edits), service.WriteOptions{}); err != nil {
+				t.Fatalf("%s: %v", name, err)
+			}
 		}
 		undo := tables.UndoChange{Index: change.Index, KeepModified: true, Amend: people.AmendDeparture}
 		dryRun, err := desk.Undo(t.Context(), undo, service.WriteOptions{DryRun: true, SkipEffects: true})
