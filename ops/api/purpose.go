@@ -9,6 +9,9 @@ type TablePurpose struct {
 	// UsedBy has the sorted parameters and restrictions that use the table on any relay, such as virtual_alias_maps.
 	UsedBy []string `json:"used_by,omitempty"`
 
+	// Relays has the sorted names of the nodes whose Postfix uses the table.
+	Relays []string `json:"relays,omitempty"`
+
 	// Source is the type of the table's source, such as "mysql", or "file" for a watched file. It is empty if there is neither.
 	Source string `json:"source,omitempty"`
 

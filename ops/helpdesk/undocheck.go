@@ -60,6 +60,9 @@ func (d *Desk) CheckUndo(ctx context.Context, index uint64, dryRun service.Resul
 
 // AmenderFor returns the tables.Amender for the undo of the whole change at a raft index; see people.Directory.AmenderFor.
 func (d *Desk) AmenderFor(ctx context.Context, index uint64) (tables.Amender, error) {
+	if err := d.Require(auth.WriteSomething, ""); err != nil {
+		return nil, err
+	}
 	records, err := d.RecordsAt(index)
 	if err != nil {
 		return people.AmendDeparture, nil // The undo itself says why the history lacks the change.

@@ -38,6 +38,7 @@ func (s *Session) purposeOf(table string, usage catalog.Usage) api.TablePurpose 
 	purpose := api.TablePurpose{
 		Table:               table,
 		UsedBy:              catalog.Users(uses),
+		Relays:              usage.RelaysUsing(table),
 		Source:              s.service.sourceType(table),
 		ValidatesRecipients: len(uses) > 0 && catalog.ValidatesRecipients(uses...),
 		IsList:              isList(uses),

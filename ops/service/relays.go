@@ -40,6 +40,7 @@ type noRelays struct{}
 
 func (n noRelays) Usage(context.Context) catalog.Usage                    { return n }
 func (noRelays) MarkPasswords(context.Context, string, []string)          {}
+func (noRelays) RelaysUsing(string) []string                              { return nil }
 func (noRelays) OtherUsersOf(string) []string                             { return nil }
 func (noRelays) UsesOfFile(string, string) []catalog.Use                  { return nil }
 func (noRelays) Dependents(context.Context) ([]string, bool, error)       { return nil, false, nil }

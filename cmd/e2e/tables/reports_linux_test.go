@@ -16,6 +16,7 @@ func TestLists_Columns(t *testing.T) {
 	t.Parallel()
 	d := newDesk(t)
 	d.OK("put", "virtual", "jo@example.com", "joanna@example.com", "--note", "new here")
+	d.Must("10.6.0.0/16\tREJECT\n", "table", "import", "nets", "-", "--type", "cidr")
 	tests := []struct {
 		line     string
 		terminal string
@@ -33,6 +34,11 @@ func TestLists_Columns(t *testing.T) {
 			terminal: "TABLE    KEY             VALUE               EXPIRES  NOTE\n" +
 				"virtual  jo@example.com  joanna@example.com  -        new here\n",
 			pipe: "virtual\tjo@example.com\tjoanna@example.com\t-\tnew here\n",
+		},
+		{
+			line:     "find 10.6.",
+			terminal: "TABLE  KEY          VALUE\nnets   10.6.0.0/16  REJECT\n",
+			pipe:     "nets\t00000001\t10.6.0.0/16\tREJECT\n",
 		},
 		{
 			line: "list --long virtual",
@@ -77,7 +83,7 @@ func TestTotals_Agree(t *testing.T) {
 func TestDrop_ConfiguredTable(t *testing.T) {
 	t.Parallel()
 	site := newVerdictSite(t)
-	const question = "The configuration of a relay names table aliases, in "
+	const question = "The configuration of n1 names table aliases, in "
 	for _, line := range []string{"table drop aliases", "table drop aliases --force", "table rename aliases other"} {
 		declined := site.RunOnTerminal("no", strings.Fields(line)...)
 		if declined.Code != cli.ExitUsage || !strings.Contains(declined.Out, question) {

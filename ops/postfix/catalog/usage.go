@@ -10,6 +10,9 @@ type Usage interface {
 	// Uses returns the uses of a table on all relays.
 	Uses(table string) []Use
 
+	// RelaysUsing returns the sorted names of the nodes whose Postfix uses a table.
+	RelaysUsing(table string) []string
+
 	// PasswordMark says whether a table with this name holds passwords or has held them, even if no relay uses it any more.
 	PasswordMark(table string) PasswordMark
 

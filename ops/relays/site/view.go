@@ -200,6 +200,21 @@ func (v *View) Uses(table string) []catalog.Use {
 	return uses
 }
 
+// RelaysUsing returns the sorted names of the nodes whose Postfix uses a raft table.
+func (v *View) RelaysUsing(table string) []string {
+	var names []string
+	for _, group := range v.Groups {
+		if len(group.Uses[table]) == 0 {
+			continue
+		}
+		for _, member := range group.Members {
+			names = append(names, member.Name)
+		}
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
+}
+
 // HasLocalAliasesIn reports whether local(8) on some relay reads the mirror of a raft table.
 func (v *View) HasLocalAliasesIn(table string) bool {
 	return slices.ContainsFunc(v.Groups, func(group *Group) bool {

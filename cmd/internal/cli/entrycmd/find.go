@@ -10,6 +10,7 @@ import (
 	"postraft/cmd/internal/cli/app"
 	"postraft/cmd/internal/cli/cmderr"
 	"postraft/cmd/internal/cli/screen"
+	"postraft/dict"
 	"postraft/fsm"
 	"postraft/ops/tables"
 )
@@ -27,7 +28,8 @@ func NewFind(a *app.App) *cobra.Command {
 		Use:   "find TEXT",
 		Short: "Search the keys, values and notes of all tables",
 		Long: `Prints all entries whose key, value or note contains TEXT, ignoring case. That includes a permanent value that a temporary one
-hides. Exits 1 if there are none. A terminal gets aligned columns with a header, and a pipe gets fields separated by tabs.`,
+hides. Exits 1 if there are none. A terminal gets aligned columns with a header, and the rules of a cidr table by network. A pipe
+gets fields separated by tabs.`,
 		Example: "  postraft find alice@example.com",
 		Args:    app.ExactArgs(1),
 		RunE:    a.RunE(c.run),
@@ -39,10 +41,17 @@ hides. Exits 1 if there are none. A terminal gets aligned columns with a header,
 }
 
 func (c *findCommand) run(ctx context.Context, args []string) error {
+	isListedByNetwork, err := c.tablesListedByNetwork(ctx)
+	if err != nil {
+		return err
+	}
 	printer := c.newPrinter()
 	count := 0
-	err := c.Client().Find(ctx, args[0], c.tables, func(hit tables.Hit) error {
+	err = c.Client().Find(ctx, args[0], c.tables, func(hit tables.Hit) error {
 		count++
+		if isListedByNetwork[hit.Table] {
+			hit = keyedByNetwork(hit)
+		}
 		return printer.Print(hit)
 	})
 	if err := printer.Finish(err); err != nil {
@@ -53,6 +62,32 @@ func (c *findCommand) run(ctx context.Context, args []string) error {
 		return cmderr.ErrNotFound
 	}
 	return nil
+}
+
+// tablesListedByNetwork returns the cidr tables if the output has columns. A pipe gets their line numbers, as for any pattern table.
+func (c *findCommand) tablesListedByNetwork(ctx context.Context) (map[string]bool, error) {
+	if !c.WantsColumns() {
+		return nil, nil
+	}
+	infos, err := c.Client().Tables(ctx)
+	if err != nil {
+		return nil, err
+	}
+	isCIDR := map[string]bool{}
+	for _, info := range infos {
+		isCIDR[info.Name] = info.Type == dict.TypeCIDR
+	}
+	return isCIDR, nil
+}
+
+// keyedByNetwork returns a line of a cidr table as "list --long" shows it. A comment or a continuation line keeps its line number.
+func keyedByNetwork(hit tables.Hit) tables.Hit {
+	network, result := cutNetwork([]byte(hit.Value))
+	if len(network) > 0 && network[0] != '#' {
+		hit.Key = string(network)
+		hit.Value = string(result)
+	}
+	return hit
 }
 
 func (c *findCommand) newPrinter() screen.Printer[tables.Hit] {

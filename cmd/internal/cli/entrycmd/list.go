@@ -94,16 +94,21 @@ func (c *listCommand) listNetworks(ctx context.Context, table string, emit func(
 		return err
 	}
 	for _, rule := range rules {
-		line := rule.Current().Value
-		end := bytes.IndexAny(line, dict.Blanks)
-		if end < 0 {
-			end = len(line)
-		}
-		if err := emit(line[:end], rule.WithValue(bytes.Trim(line[end:], dict.Blanks))); err != nil {
+		network, result := cutNetwork(rule.Current().Value)
+		if err := emit(network, rule.WithValue(result)); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// cutNetwork splits a rule of a cidr table after its first word.
+func cutNetwork(rule []byte) (network, result []byte) {
+	end := bytes.IndexAny(rule, dict.Blanks)
+	if end < 0 {
+		end = len(rule)
+	}
+	return rule[:end], bytes.Trim(rule[end:], dict.Blanks)
 }
 
 func addLongFlag(cmd *cobra.Command, long *bool) {

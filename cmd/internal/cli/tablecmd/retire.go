@@ -1,6 +1,7 @@
 package tablecmd
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"strings"
@@ -85,5 +86,6 @@ func describeConfiguredUse(purpose api.TablePurpose) string {
 	if purpose.IsCache {
 		consequence = "Postfix creates this cache again, empty and with the default limits."
 	}
-	return fmt.Sprintf("The configuration of a relay names table %s, in %s. %s", purpose.Table, strings.Join(purpose.UsedBy, ", "), consequence)
+	relays := cmp.Or(strings.Join(purpose.Relays, ", "), "a relay") // An agent of an earlier release does not name them.
+	return fmt.Sprintf("The configuration of %s names table %s, in %s. %s", relays, purpose.Table, strings.Join(purpose.UsedBy, ", "), consequence)
 }
