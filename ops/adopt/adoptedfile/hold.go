@@ -72,7 +72,7 @@ func (e *examination) findAccident(merge *Merge) *Hold {
 		relays := strings.Join(awaited, " and ")
 		hold.Cause = fmt.Sprintf("the file has returned to an earlier version, and that of %s has not", relays)
 		hold.Remedy = fmt.Sprintf("copy the file to %s, or restore the newer file here", relays)
-	default:
+	case "":
 		return nil
 	}
 	return hold

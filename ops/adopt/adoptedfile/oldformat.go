@@ -1,20 +1,10 @@
 package adoptedfile
 
-// This file upgrades the old format of the agent's list of migrated files. That format has no base, because its merge worked key by key and
-// could skip some. Instead it stores these facts about a file such as /etc/postfix/virtual:
+// Earlier releases stored a migrated file, such as /etc/postfix/virtual, without a base. Their merge worked key by key and could skip keys,
+// so Original.Digest described only the entries that had reached the table. This file upgrades such a record by choosing its base.
 //
-//	Digest          the entries that have reached the table
-//	LastSeen        the version that the agent has last processed
-//	HadEditWarning  whether the agent was warning of an edit that it had not merged
-//
-// Invariant: the upgrade changes no entry of a table. It chooses the base like this:
-//
-//	1   all of the present version has reached the table    the present version, without reading it
-//	2   the agent may not read the file                     the entries that have reached the table; an unmerged edit is then held
-//	3   the agent has processed it, or has warned of it     the present version; its unmerged keys are reported as left out
-//	4   it was edited while the agent was down              the last processed version, as in case 3; the edit is then merged as usual
-//
-// A file that is discovered after the list was lost has none of those facts, and is handled as in case 3.
+// Invariant: the upgrade changes no entry of a table. Suppose that the file says "sales@ eve", and that the old merge has kept "sales@ bob"
+// in the table. The file then becomes the base as it is, and the status tells the operator about sales@.
 
 import (
 	"time"
@@ -24,7 +14,51 @@ import (
 	"postraft/ops/host/fsutil"
 )
 
-// upgradeAtStart handles the cases 1 and 2, which need neither the entries of the file nor the table.
+// An upgradeCase says what the old record knows about the present version of a file.
+type upgradeCase int
+
+const (
+	// fullyMerged: the table has received all of the version, which becomes the base without being read.
+	fullyMerged upgradeCase = iota
+
+	// unreadableEdit: the version may have an edit, and the agent may not read it. The old digest becomes the base, so the edit is held.
+	unreadableEdit
+
+	// partlyMerged: the agent has seen the version, and may have skipped keys. It becomes the base, and those keys are reported. This also
+	// applies to a file that was discovered after the list had been lost.
+	partlyMerged
+
+	// editedWhileDown: the agent has not seen the version. The last one that it has seen is upgraded as for partlyMerged, and the edit is
+	// then merged as usual.
+	editedWhileDown
+)
+
+func (o Original) upgradeCaseOf(files Files) upgradeCase {
+	isSeen := o.isLastSeen(files)
+	hasReachedTable := isSeen && o.LastSeen.Digest == o.Digest && o.TextDigest != ""
+
+	if CheckReadable(files.VersionPath) != nil {
+		// "postraft adopt" has merged such a file as root, and has stored the size and time of its text.
+		isMergedByRoot := !o.HadEditWarning && o.statsOf(files).Text == o.Stat
+		if hasReachedTable || isMergedByRoot {
+			return fullyMerged
+		}
+		return unreadableEdit
+	}
+
+	// A version that was held before a downgrade is on record as seen. Only the warning shows that it has not reached the table.
+	hasNoRecord := o.LastSeen.Digest == ""
+	switch {
+	case hasReachedTable && !o.HadEditWarning:
+		return fullyMerged
+	case isSeen, o.HadEditWarning, hasNoRecord:
+		return partlyMerged
+	default:
+		return editedWhileDown
+	}
+}
+
+// upgradeAtStart handles the cases that need neither the entries of the file nor the table. The first examination handles the others.
 func (o *Original) upgradeAtStart(store Store) {
 	if o.Index.Type == "" {
 		o.chooseIndex(time.Now())
@@ -32,21 +66,19 @@ func (o *Original) upgradeAtStart(store Store) {
 	store.forgetOwnWriteBefore(o.Table, o.LastSeen.Stats)
 	files, err := o.Locate()
 	if err != nil {
-		return // The first examination that finds the file upgrades it.
-	}
-
-	// A warning may be about a version that was held before a downgrade. That is on record as seen, but has not been merged.
-	isFullyMerged := o.isLastSeen(files) && o.LastSeen.Digest == o.Digest && o.TextDigest != ""
-	isReadable := CheckReadable(files.VersionPath) == nil
-	if isReadable && (!isFullyMerged || o.HadEditWarning) {
 		return
 	}
-	// Only root has merged an unreadable file, and has then stored the size and time of its text.
-	isMergedByRoot := !o.HadEditWarning && o.statsOf(files).Text == o.Stat
-	if isFullyMerged || isMergedByRoot {
+	switch o.upgradeCaseOf(files) {
+	case fullyMerged:
+		o.keepDigestAsBase()
 		o.BaseStamp = files.VersionStamp
 		o.markSeen(files)
+	case unreadableEdit:
+		o.keepDigestAsBase()
 	}
+}
+
+func (o *Original) keepDigestAsBase() {
 	o.HasBase = true
 	o.HadEditWarning = false
 	if o.Digest != "" {
@@ -54,13 +86,13 @@ func (o *Original) upgradeAtStart(store Store) {
 	}
 }
 
-// IsUpgradedToBase reports whether case 3 applies, so that the present version is no edit.
+// IsUpgradedToBase reports whether the upgrade makes the present version the base, so that it is no edit.
 func (o Original) IsUpgradedToBase(files Files) bool {
 	if o.HasBase {
 		return false
 	}
-	hasNoRecord := o.LastSeen.Digest == ""
-	return o.isLastSeen(files) || o.HadEditWarning || hasNoRecord
+	upgrade := o.upgradeCaseOf(files)
+	return upgrade == fullyMerged || upgrade == partlyMerged
 }
 
 func (o Original) isLastSeen(files Files) bool {
@@ -71,11 +103,11 @@ func (o Original) isLastSeen(files Files) bool {
 	return present.Text == o.LastSeen.Stats.Text
 }
 
-// upgrade handles the cases 3 and 4.
+// upgrade gives a file its base during its first examination. present has the entries of the present version.
 func (e *examination) upgrade(present *packed.Table) error {
 	f := e.file
 	merge := e.newMerge(e.files, present)
-	if !f.IsUpgradedToBase(e.files) {
+	if f.upgradeCaseOf(e.files) == editedWhileDown {
 		if lastSeen := e.tracker.store.version(f.Table, f.LastSeen.Digest); lastSeen != nil {
 			merge = e.newMerge(Files{}, lastSeen)
 		}

@@ -39,6 +39,9 @@ type indexedScan struct {
 func (r Reader) readIndexed(ctx context.Context, o Original, files Files, base *packed.Table) (*packed.Table, error) {
 	scanMemory := r.Memory.Sibling()
 	defer scanMemory.Release()
+	if err := scanMemory.Check(int64(base.Len()) * bytesPerListedKey); err != nil {
+		return nil, err
+	}
 	format := dict.SourceOptions{Verbatim: true, NoUTF8: o.NoUTF8, Aliases: o.Type == dict.TypeAliases, Memory: r.Memory}
 	var changedText bytes.Buffer
 	scan := &indexedScan{
@@ -46,7 +49,7 @@ func (r Reader) readIndexed(ctx context.Context, o Original, files Files, base *
 		base:      base,
 		isAliases: format.Aliases,
 		memory:    scanMemory,
-		listed:    map[xxh3.Uint128]struct{}{},
+		listed:    make(map[xxh3.Uint128]struct{}, base.Len()),
 		changed:   dict.NewSourceWriter(scanMemory.Buffer(&changedText)),
 	}
 	scan.changed.Options = format
@@ -93,17 +96,17 @@ func (s *indexedScan) visit(key, value []byte) error {
 	}
 
 	hash := xxh3.Hash128(key)
-	if _, isRepeated := s.listed[hash]; isRepeated {
-		return nil // A lookup finds the first entry.
-	}
-	if err := s.memory.Check(bytesPerListedKey); err != nil {
-		return err
-	}
+	countBefore := len(s.listed)
 	s.listed[hash] = struct{}{}
+	if len(s.listed) == countBefore {
+		return nil // The key is repeated, and a lookup finds its first entry.
+	}
 
 	inBase, exists := s.base.Get(key)
 	if exists {
 		s.listedInBase++
+	} else if err := s.memory.Check(bytesPerListedKey); err != nil {
+		return err
 	}
 	if exists && bytes.Equal(inBase, value) {
 		return nil

@@ -25,12 +25,13 @@ func (e *examination) findUnbuiltChanges() {
 	f.wasUnbuilt = f.Unbuilt != nil
 }
 
-// mayBeUnbuilt reports whether the text is worth reading. After an ordinary edit it is older than its indexed file, and is not.
+// mayBeUnbuilt reports whether the text is worth reading. An ordinary edit ends with postmap, and so leaves the text older than the
+// indexed file.
 func (e *examination) mayBeUnbuilt() bool {
 	f := e.file
 	text := e.files.TextStamp
 	indexed := e.files.VersionStamp
-	isIndexedUnreadable := f.Held != nil && f.Held.Digest == "" // That has its own warning.
+	isIndexedUnreadable := f.Held != nil && f.Held.Digest == "" // The hold has its own warning.
 	isUntouchedSinceMigration := text.Stat == f.Stat            // The migration has already reported how the text differs.
 	if f.Layout() != TextAndIndexed || isIndexedUnreadable || isUntouchedSinceMigration {
 		return false

@@ -29,11 +29,10 @@ type Input struct {
 	Version *packed.Table
 	Table   *packed.Table // the permanent entries of the raft table
 
-	// OldText is the text of the migration, with all edits since. It is nil if it equals Base, as it usually does.
-	OldText *packed.Table
-
-	// BeforeDiscard has the KeysOf the base before a version was discarded, with all edits since. It is nil if that equals Base.
-	BeforeDiscard *packed.Table
+	// These two are earlier states of the file. An edit that only returns a key to such a state is left out, as described above. Both are
+	// usually nil, and withEdits keeps them up to date.
+	OldText       *packed.Table // the entries of the text at the migration
+	BeforeDiscard *packed.Table // the keys and values before a version was discarded
 
 	// ReadHistory returns the past changes of some keys of the table. It may be nil.
 	ReadHistory func(keys []string) History

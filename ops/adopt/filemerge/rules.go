@@ -63,7 +63,7 @@ func (t ruleTexts) merge() threeway.Merge {
 	return threeway.NewRules(t.tableType, t.base, t.table, t.version).Merge()
 }
 
-// withoutEditsOf returns the texts in which the file has not edited some rules.
+// withoutEditsOf drops the edits of some rules. It copies those rules from the base into the version.
 func (t ruleTexts) withoutEditsOf(patterns []string) ruleTexts {
 	if len(patterns) > 0 {
 		t.version = threeway.WithRulesFrom(t.tableType, t.version, t.base, patterns)
@@ -71,7 +71,8 @@ func (t ruleTexts) withoutEditsOf(patterns []string) ruleTexts {
 	return t
 }
 
-// withFileWinning returns the texts in which the table has not changed some rules, so that the file's edits of them cause no conflict.
+// withFileWinning resolves the conflicts about some rules. It copies those rules from the table into the base, so that only the version
+// seems to have changed them.
 func (t ruleTexts) withFileWinning(patterns []string) ruleTexts {
 	t.base = threeway.WithRulesFrom(t.tableType, t.base, t.table, patterns)
 	return t
@@ -85,13 +86,13 @@ func MergeInFileOrder(in Input) Result {
 		return result
 	}
 	texts, result := prepareRules(in)
-	text := append(texts.fileWithChangesOfTable(), texts.rulesOnlyInTable()...)
+	text := append(texts.versionWithChangesOfTable(), texts.rulesOnlyInTable()...)
 	result.Entries = linesOf(text)
 	return result
 }
 
-// fileWithChangesOfTable returns the file, in which each rule that it has not edited is as in the table.
-func (t ruleTexts) fileWithChangesOfTable() []byte {
+// versionWithChangesOfTable returns the version, plus the table's changes and deletions of the rules that the version has not edited.
+func (t ruleTexts) versionWithChangesOfTable() []byte {
 	inVersion := KeysOf(t.tableType, linesOf(t.version))
 	var unedited []string
 	for pattern, result := range KeysOf(t.tableType, linesOf(t.base)).All() {

@@ -4,9 +4,11 @@ package dbfile
 
 import (
 	"bufio"
+	"bytes"
 	"context"
 	"encoding/binary"
 	"io"
+	"math"
 	"os"
 
 	"golang.org/x/sync/errgroup"
@@ -47,20 +49,34 @@ func Scan(ctx context.Context, configDir string, name dict.Name, visit Visitor) 
 
 // scanLines visits the entries in the output of "postmap -s".
 func scanLines(output io.Reader, visit Visitor) error {
-	lines := bufio.NewReaderSize(output, 64<<10)
-	for {
-		line, err := lines.ReadString('\n')
-		if err == io.EOF {
-			return nil // Only a postmap that has failed leaves an incomplete line.
-		}
-		if err != nil {
-			return err
-		}
-		key, value := CutKey(line[:len(line)-1], "\t")
-		if err := visit([]byte(key), []byte(value)); err != nil {
+	lines := bufio.NewScanner(output)
+	lines.Buffer(make([]byte, 64<<10), math.MaxInt)
+	lines.Split(splitAtNewline)
+	for lines.Scan() {
+		if err := visit(cutListedKey(lines.Bytes())); err != nil {
 			return err
 		}
 	}
+	return lines.Err()
+}
+
+// splitAtNewline is like bufio.ScanLines, but keeps a carriage return. It drops an incomplete last line, which only a failed postmap leaves.
+func splitAtNewline(data []byte, _ bool) (advance int, line []byte, err error) {
+	line, _, isComplete := bytes.Cut(data, []byte("\n"))
+	if !isComplete {
+		return 0, nil, nil
+	}
+	return len(line) + 1, line, nil
+}
+
+// cutListedKey is CutKey for a line of "postmap -s". It is faster for the usual key, which has no quotes.
+func cutListedKey(line []byte) (key, value []byte) {
+	key, value, _ = bytes.Cut(line, []byte("\t"))
+	if bytes.IndexByte(key, '"') < 0 && bytes.IndexByte(key, '\\') < 0 {
+		return key, value
+	}
+	quotedKey, rest := CutKey(string(line), "\t")
+	return []byte(quotedKey), []byte(rest)
 }
 
 func scanCDBFile(path string, visit Visitor) error {

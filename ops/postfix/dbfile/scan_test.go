@@ -17,10 +17,10 @@ func TestScan(t *testing.T) {
 		t.Skip("postmap is not installed")
 	}
 	configDir := opstest.PostfixConfig(t, "myhostname = mx.example.com\n", "")
-	want := map[string]string{"ann": "a, b", `"b c"@example.com`: "x\ty"}
+	want := map[string]string{"ann": "a, b", "\"b\tc\"@example.com": "x\ty"}
 	errStop := errors.New("stop")
 	for _, tableType := range []string{"hash", "btree", "lmdb", "cdb"} {
-		name := build(t, postcmd.Commands(configDir), "postmap", tableType, "ann a, b\n\"b c\"@example.com x\ty\n")
+		name := build(t, postcmd.Commands(configDir), "postmap", tableType, "ann a, b\n\"b\tc\"@example.com x\ty\n")
 		got := map[string]string{}
 		err := Scan(t.Context(), configDir, name, func(key, value []byte) error {
 			got[string(key)] = string(value)
