@@ -120,7 +120,9 @@ func TestConsole_UndoOvertaken(t *testing.T) {
 		},
 		"a new name changes again": {
 			earlier: rename,
-			later:   func(r *remote) string { return r.save("/name-change", "address", rosa, "new_address", "rose@example.com") },
+			later: func(r *remote) string {
+				return r.save("/name-change", "address", rosa, "new_address", "rose@example.com")
+			},
 		},
 		"a new person joins a list": {
 			earlier: func(r *remote) string { return r.save("/arrival", "address", rosa) },

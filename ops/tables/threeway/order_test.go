@@ -106,7 +106,7 @@ func TestRules_Order(t *testing.T) {
 			base: "/^a@/ 1; /./ 2; /^b@x$/ 3", theirs: "/^a@/ 1; /^b@x$/ 3; /./ 2", ours: "/^a@/ 1; /^(a|b)@x$/ 4; /^b@x$/ 3",
 			want: "/^a@/ 1; /^(a|b)@x$/ 4; /^b@x$/ 3",
 		},
-		"two halves agree with the whole":        {theirs: "::/126 1", ours: "::/127 1; ::2/127 1", want: "::/127 1; ::2/127 1; ::/126 1"},
+		"two halves agree with the whole": {theirs: "::/126 1", ours: "::/127 1; ::2/127 1", want: "::/127 1; ::2/127 1; ::/126 1"},
 		"our catch-all widens one above their rule": {
 			base: "/@x$/ 1", theirs: "/@x$/ 1; /^p@/ 2", ours: "/@(x|y)$/ 1", want: "/@(x|y)$/ 1; /^p@/ 2",
 		},
