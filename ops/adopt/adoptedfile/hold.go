@@ -97,7 +97,7 @@ func holdUnreadable(err error) *Hold {
 
 // HoldUnstored returns the hold for a version that the agent has failed to store.
 func HoldUnstored(err error) *Hold {
-	return &Hold{Reason: api.HeldRefused, Cause: "the agent cannot store it: " + err.Error(), Remedy: "make room in the agent's data directory"}
+	return &Hold{Reason: api.HeldRefused, Cause: "the agent cannot store it: " + err.Error(), Remedy: "free some disk space in the agent's data directory"}
 }
 
 // HoldWithoutTable takes the place of Examine if the raft table is missing. It holds any new version.
