@@ -18,6 +18,8 @@ const (
 	readOnlyTransaction       = "25006"
 	invalidAuthorizationClass = "28"
 	insufficientPrivilege     = "42501"
+	undefinedFunction         = "42883"
+	undefinedTable            = "42P01"
 )
 
 // databasePath matches the directory of a database, such as base/16384, which is the same in every translation of a message.

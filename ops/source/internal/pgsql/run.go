@@ -61,9 +61,9 @@ func (s *session) runInSnapshot(ctx context.Context, encoding, query string, rea
 		err = s.run(ctx, query, read)
 	}
 
-	if s.client.TxStatus() == inFailedTransaction {
-		_ = s.exec(ctx, returnToSavepoint) // If this fails too, the session is closed below.
-	}
+	s.recoverTransaction(ctx)
+	err = s.classifyUndefined(ctx, query, err)
+	s.recoverTransaction(ctx) // The query of the catalog may have failed too.
 	if s.client.TxStatus() != inTransaction {
 		s.Close()
 		if err == nil {
@@ -71,6 +71,13 @@ func (s *session) runInSnapshot(ctx context.Context, encoding, query string, rea
 		}
 	}
 	return err
+}
+
+// recoverTransaction makes the transaction usable again if a statement has failed. Otherwise it sends nothing.
+func (s *session) recoverTransaction(ctx context.Context) {
+	if s.client.TxStatus() == inFailedTransaction {
+		_ = s.exec(ctx, returnToSavepoint) // If this fails too, runInSnapshot closes the session.
+	}
 }
 
 // runUnrestricted runs a query in a transaction of its own. The rollback keeps its settings and temporary tables from the next reading.
@@ -81,7 +88,7 @@ func (s *session) runUnrestricted(ctx context.Context, encoding, query string, r
 		// The server has skipped the statements after the error. If this fails too, End closes the session.
 		_ = s.exec(ctx, "ROLLBACK")
 	}
-	return err
+	return s.classifyUndefined(ctx, query, err)
 }
 
 // run sends some statements, and passes the result of each to read.
