@@ -77,6 +77,8 @@ type preparedState struct {
 	changedKeys  []string                  // the keys that the database has added or changed
 	exceedsLimit bool                      // the import of a source removes more than its max-removal allows
 
+	heldDeletions error // why the entries include some that the source has deleted; the sync fails with it after its commit
+
 	mayLag     bool       // the table was read by another node, or from another host, which may be a lagging replica
 	lineage    *lineage   // which nodes and hosts have delivered its keys; a dry run does not store it
 	keepReason keepReason // why a fallback copy keeps its previous answers, if it does
@@ -161,6 +163,10 @@ func (b *batch) runOnce(ctx context.Context) {
 	b.commit(ctx, slices.Concat(b.tables, withdrawn))
 	for _, t := range b.tables {
 		b.rememberForNextSync(t)
+		if t.err == nil && t.heldDeletions != nil {
+			t.err = t.heldDeletions
+			t.phase = atSource
+		}
 	}
 }
 

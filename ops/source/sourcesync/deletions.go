@@ -39,7 +39,8 @@ type deletionCase struct {
 type deletionVerdict int
 
 const (
-	upToLimit deletionVerdict = iota // what max-removal allows
+	upToLimit       deletionVerdict = iota // what max-removal allows; a sync that exceeds it is refused whole
+	upToLimitOrNone                        // the same, but a sync that exceeds it still makes its other changes (helddeletions.go)
 	anything
 	nothing // the table is emptied
 )
@@ -53,6 +54,8 @@ func (c deletionCase) verdict() deletionVerdict {
 		return nothing
 	case c.isStandIn && c.settings.MaxRemoval == 0:
 		return anything
+	case c.isStandIn:
+		return upToLimitOrNone
 	default:
 		return upToLimit
 	}

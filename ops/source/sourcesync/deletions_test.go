@@ -92,6 +92,33 @@ func TestDeletions_MaxRemoval(t *testing.T) {
 	})
 }
 
+// TestDeletions_MaxRemovalHoldsOnlyDeletions ensures that a table over its limit gets its other changes, but only if its server answers
+// Postfix.
+func TestDeletions_MaxRemovalHoldsOnlyDeletions(t *testing.T) {
+	for hasOriginals, want := range map[bool]string{true: "moved/", false: "box2/"} {
+		simulateDatabase(t, 1, func(s *site) {
+			s.hasOriginals = hasOriginals
+			s.define("boxes", "db1", mailboxDump)
+			s.startAll()
+			s.awaitNoneStale()
+			opstest.Alter(s.T, s.agent(s.Leader()).service.Node(), &fsm.Set{Table: "boxes", Change: dict.SettingsChange{MaxRemoval: new(10)}})
+			s.server.Delete("mailbox", "box1")
+			s.awaitStale("boxes")
+			time.Sleep(10 * time.Minute)
+
+			s.server.Put("mailbox", "box2@example.com example.com moved/")
+			time.Sleep(3 * time.Second)
+			s.want("boxes", "box2@example.com", want)
+			s.want("boxes", "box1@example.com", "box1/")
+			s.awaitStale("boxes")
+
+			s.syncNow("boxes", tables.ImportOptions{Force: true})
+			s.want("boxes", "box1@example.com", notFound)
+			s.awaitNoneStale()
+		})
+	}
+}
+
 // TestDeletions_Emptied ensures that a small table is emptied together with its database, and stays so until its own rows are back or a
 // sync is forced.
 func TestDeletions_Emptied(t *testing.T) {

@@ -67,7 +67,7 @@ func (b *batch) intervalFor(t *tableSync, start, failingSince time.Time) time.Du
 	update := t.outcome.Update
 	var interval time.Duration
 	switch {
-	case t.err != nil:
+	case t.err != nil && !t.holdsOnlyDeletions():
 		interval = took + min(retryPause(time.Since(failingSince)), t.src.table.Every)
 	case b.database == nil:
 		return t.src.usualInterval()

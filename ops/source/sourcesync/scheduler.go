@@ -163,7 +163,7 @@ func (s *scheduler) scheduleNextSync(b *batch, t *tableSync, versions map[string
 		last.failingSince = last.ended
 	}
 
-	failsAlone := t.err != nil && b.readResult.Err == nil
+	failsAlone := t.err != nil && b.readResult.Err == nil && !t.holdsOnlyDeletions()
 	hasExpiringEntries := s.service.Node().SettingsOf(t.name()).ExpireAfter > 0
 	last.hasOwnSchedule = failsAlone || hasExpiringEntries
 

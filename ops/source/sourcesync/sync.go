@@ -45,6 +45,9 @@ func (b *batch) prepareSource(ctx context.Context, t *tableSync) error {
 		return err
 	}
 
+	if err := b.holdExcessDeletions(t, current); err != nil {
+		return err
+	}
 	if len(fallbacks.ForcedKeys(b.service.Node().FSM().History(), b.state, t.name())) > 0 {
 		t.options.NewVersion = true // Even if the database has the same values, the relays must learn that a sync has seen them.
 	}
