@@ -10,7 +10,7 @@
 //   - The server gives another answer for some key than the copy has, unless postraft has been holding that copy on purpose.
 //   - The server denies Postfix the privilege to read the table. The server is up then, although it answers no lookup.
 //
-// Invariant: a copy that is behind stays behind until this relay has applied a sync. The only exception is in Tracker.UpdateSyncState.
+// Invariant: a copy that is behind stays behind until this relay has applied a sync. The exceptions are in UpdateSyncState and ForgetDenial.
 //
 // A Tracker collects the evidence for each table (record.go), and keeps it in a file (file.go). A table is identified by the name of the
 // raft table that holds its copy. The package decides nothing about lookups; package failover defers them.
@@ -108,6 +108,17 @@ func (t *Tracker) NoteDenial(table string) {
 	}
 	t.update(table, func(r Record) Record {
 		r.IsDenied = true
+		return r
+	})
+}
+
+// ForgetDenial discards a denial of the privilege, because an operator has taken the server out of service. All other evidence remains.
+func (t *Tracker) ForgetDenial(table string) {
+	t.update(table, func(r Record) Record {
+		if r.IsDenied {
+			r.IsDenied = false
+			r.Generation++ // Otherwise the next Save would restore the denial from the file.
+		}
 		return r
 	})
 }

@@ -217,3 +217,21 @@ func TestFile_Damaged(t *testing.T) {
 		wantCause(t, startStandby(t, file), copylag.KeyChanged)
 	}
 }
+
+// TestTracker_ForgetDenial ensures that a forgotten denial does not return from the file, and that other evidence remains.
+func TestTracker_ForgetDenial(t *testing.T) {
+	for difference, want := range map[copylag.Difference]copylag.Cause{
+		copylag.NoDifference: copylag.NotBehind,
+		copylag.ChangedKey:   copylag.KeyChanged,
+	} {
+		file := newFile(t)
+		a := newAgent()
+		answer(a.Tracker, 0, difference)
+		a.NoteDenial(table)
+		must(t, a.Save(file))
+		a.ForgetDenial(table)
+		must(t, a.Save(file))
+		wantCause(t, a.Tracker, want)
+		wantCause(t, startStandby(t, file), want)
+	}
+}

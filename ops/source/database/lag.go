@@ -86,6 +86,9 @@ func (m *Manager) databaseTablesByCopy() map[string]string {
 func (m *Manager) updateLags() {
 	for copyName := range m.databaseTablesByCopy() {
 		m.lags.UpdateSyncState(copyName)
+		if m.coordinator.IsFenced(copyName) {
+			m.lags.ForgetDenial(copyName)
+		}
 		if m.isPostfixQueryDenied(copyName) {
 			m.lags.NoteDenial(copyName)
 		}

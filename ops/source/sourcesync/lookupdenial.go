@@ -10,7 +10,7 @@ package sourcesync
 func (c *Coordinator) IsLookupDenied(table, login string) bool {
 	source := c.site.Load().sources[table]
 	reader, hasReader := source.reader()
-	if !hasReader || reader.Failure == nil || reader.DeniedLogin == "" {
+	if !hasReader || reader.Failure == nil || reader.DeniedLogin == "" || c.IsFenced(table) {
 		return false
 	}
 	loginHash := loginHint(c.digestKey(), login)

@@ -110,6 +110,10 @@ func (s *Syncer) runRequestedBatch(ctx context.Context, svc *service.Service, re
 		}
 	}
 	b.run(ctx)
+	isByOperator := requested.options.NewVersion && !requested.options.DryRun // The agent's own requests need no new version.
+	if isByOperator && isEveryHostDown(b.readResult) {
+		s.fence(b.database)
+	}
 
 	for _, t := range b.tables[1:] {
 		if t.err == nil {

@@ -59,6 +59,8 @@ type sourceReport struct {
 	DeniedLogin       string `json:"denied_login,omitempty"`
 	DeniedDryRunLogin string `json:"denied_trial_login,omitempty"`
 
+	IsFenced bool `json:"fenced,omitempty"` // see fence.go
+
 	// IsUnstorable says that no safety check has caused the Failure. For example, a row is invalid, or the entries exceed the memory.
 	IsUnstorable bool `json:"unstorable,omitempty"`
 

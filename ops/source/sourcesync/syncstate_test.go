@@ -6,11 +6,13 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"postraft/dict/base/testkit"
 	"postraft/ops/source/internal/conn"
+	"postraft/ops/tables"
 	"postraft/proxy/copylag"
 )
 
@@ -96,5 +98,48 @@ func TestIsLookupDenied(t *testing.T) {
 		wantDenied("boxes")
 		s.server.Intercept(nil)
 		wantDenied()
+	})
+}
+
+// TestIsFenced ensures that only an operator's sync fences a database, for all its tables and on all nodes, and only while no host is up.
+func TestIsFenced(t *testing.T) {
+	simulateDatabase(t, 2, func(s *site) {
+		s.define("aliases", "db1 db2", aliasQuery+"\n"+aliasDump)
+		s.define("boxes", "db1 db2", mailboxQuery)
+		s.startAll()
+		s.awaitNoneStale()
+		wantFenced := func(want bool) {
+			s.Helper()
+			time.Sleep(2 * time.Minute) // This is longer than the pause after a failed sync.
+			for _, node := range s.Nodes {
+				for name := range s.tables {
+					if got := s.agent(node).coordinator.IsFenced(name); got != want {
+						s.Errorf("whether %s is fenced on %s: %v, want %v", name, node.Name(), got, want)
+					}
+				}
+			}
+		}
+		failToSync := func(options tables.ImportOptions) {
+			s.Helper()
+			follower := s.agent(s.Followers()[0])
+			if _, err := follower.Sync(s.Context(), follower.service, "aliases", options, new(atomic.Int64)); err == nil {
+				s.Fatal("the sync has succeeded")
+			}
+		}
+
+		s.failQueries("", conn.ErrNoPrivilege)
+		s.replica.Stop()
+		failToSync(tables.ImportOptions{NewVersion: true})
+		wantFenced(false)
+
+		s.server.Stop()
+		failToSync(tables.ImportOptions{NewVersion: true, DryRun: true})
+		failToSync(tables.ImportOptions{})
+		wantFenced(false)
+		failToSync(tables.ImportOptions{NewVersion: true})
+		wantFenced(true)
+
+		s.server.Start()
+		wantFenced(false)
 	})
 }

@@ -143,6 +143,9 @@ func (o *trackedSource) recordAccount(refused loginRefusal, result source.RoundR
 	o.state.RefusedAt = refused.at.UTC()
 	o.state.HasHostDown = errors.Is(result.Err, source.ErrUnreachable)
 	o.state.AccountAdvice = result.Advice
+	if hasReachedServer := result.Err == nil && len(result.Outcomes) > 0; hasReachedServer {
+		o.state.IsFenced = false
+	}
 }
 
 // recordFailureKind records the details of a sync's failure; see sourceReport.
@@ -214,6 +217,7 @@ func (o *trackedSource) recordSyncLocked(began syncStart, result tables.ImportRe
 	// A sync that has hung may have read its entries long ago, so it does not count.
 	hasHung := isOverdue && began.at.Before(o.dueBy)
 	o.state.HasRead = began.digest == o.state.Digest && !hasHung
+	o.state.IsFenced = false
 	// A manual sync may have begun later, and ended earlier.
 	o.receipts.latest = receipt{Began: max(began.index, o.receipts.latest.Began), Version: result.Version}
 	if !wasHealthy {
