@@ -35,6 +35,7 @@ type Reader struct {
 	Pool Pool
 
 	rounds reader.Reader
+	looks  reader.Reader // A round skips what the previous one has seen, so one whose result is not stored needs a memory of its own.
 }
 
 // A StoredFallback gives access to the entries of a fallback copy.
@@ -75,6 +76,9 @@ type Round struct {
 
 	// UnreadSources has the present entries of the database's other sources, by name. Their addresses are worth looking up for a copy.
 	UnreadSources map[string]dict.Content
+
+	// Lookers is 0 for a sync. For a look, which only compares the tables with the server, it is the number of nodes that share the load.
+	Lookers int
 }
 
 // An Effort says how much a round does beyond what is due.
@@ -102,6 +106,7 @@ func (r *Reader) Read(ctx context.Context, round Round) RoundResult {
 		UnreadSources:  round.UnreadSources,
 		StatementLimit: round.StatementLimit,
 		Interval:       round.Interval,
+		Readers:        round.Lookers,
 	}
 	outcomes := make([]Outcome, len(round.Tables))
 	var opened []int // for each table of the request, its index in the round
@@ -119,7 +124,11 @@ func (r *Reader) Read(ctx context.Context, round Round) RoundResult {
 		opened = append(opened, i)
 	}
 
-	result := r.rounds.Read(ctx, request)
+	rounds := &r.rounds
+	if round.Lookers > 0 {
+		rounds = &r.looks
+	}
+	result := rounds.Read(ctx, request)
 	for i, outcome := range result.Outcomes {
 		outcomes[opened[i]] = outcome
 	}

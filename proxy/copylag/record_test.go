@@ -10,6 +10,7 @@ import (
 func TestRecord_MergeKeepsEvidence(t *testing.T) {
 	examples := map[reflect.Type]any{
 		reflect.TypeFor[bool]():          true,
+		reflect.TypeFor[uint64]():        uint64(7),
 		reflect.TypeFor[time.Duration](): time.Minute,
 		reflect.TypeFor[time.Time]():     time.Unix(1000, 0),
 	}

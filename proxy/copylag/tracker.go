@@ -6,11 +6,14 @@
 //
 // So a copy is behind if one of these things happens while its syncs fail:
 //
-//   - The server keeps answering lookups in the table for two minutes.
-//   - The server gives another answer for some key than the copy has, unless postraft has been holding that copy on purpose.
+//   - A look finds a difference. A look is a sync that the agent runs for itself, and that stores nothing (look.go).
+//   - The server gives Postfix another answer for some key than the copy has, unless postraft has been holding that copy on purpose.
+//   - Another relay has seen such a difference, in the same or a newer version of the copy (sighting.go).
 //   - The server denies Postfix the privilege to read the table. The server is up then, although it answers no lookup.
+//   - The server keeps answering lookups in the table for two minutes in which no look works, as while the agent is down.
 //
-// Invariant: a copy that is behind stays behind until this relay has applied a sync. The exceptions are in UpdateSyncState and ForgetDenial.
+// Invariant: a copy that is behind stays behind until this relay has applied a sync, or a later look has found the whole copy equal to its
+// server. The exceptions are in UpdateSyncState and ForgetDenial.
 //
 // A Tracker collects the evidence for each table (record.go), and keeps it in a file (file.go). A table is identified by the name of the
 // raft table that holds its copy. The package decides nothing about lookups; package failover defers them.
@@ -46,18 +49,22 @@ const (
 // A Tracker knows which copies are behind. It is safe for concurrent use, and only Load and Save wait for the disk.
 type Tracker struct {
 	syncState func(table string) SyncState
+	versionOf func(table string) uint64
 	behindCh  chan struct{}
 
-	mu      sync.Mutex        // guards records
-	records map[string]Record // by table
+	mu         sync.Mutex        // guards the fields below
+	records    map[string]Record // by table
+	isLookedAt map[string]bool   // by table; the last look has worked, and further ones will follow
 }
 
 // NewTracker returns the Tracker of an agent. syncState is called for each answer of a server, so it must be cheap, and must not block.
 func NewTracker(syncState func(table string) SyncState) *Tracker {
 	return &Tracker{
-		syncState: syncState,
-		behindCh:  make(chan struct{}, 1),
-		records:   map[string]Record{},
+		syncState:  syncState,
+		versionOf:  func(string) uint64 { return 0 },
+		behindCh:   make(chan struct{}, 1),
+		records:    map[string]Record{},
+		isLookedAt: map[string]bool{},
 	}
 }
 
@@ -86,14 +93,35 @@ func (t *Tracker) FellBehind() <-chan struct{} {
 	return t.behindCh
 }
 
-// NeedsAnswers reports whether the answers of a table's server count towards the two minutes. While the syncs work, it takes no lock.
+// NeedsAnswers reports whether the answers of a table's server are evidence about its copy. It takes no lock.
 func (t *Tracker) NeedsAnswers(table string) bool {
-	return t.syncState(table) == Failing && t.Record(table).Uptime < maxUptime
+	return t.syncState(table) == Failing
+}
+
+// CountsUptime reports whether an answer without a difference would count towards the two minutes.
+func (t *Tracker) CountsUptime(table string) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.countsUptimeLocked(table)
+}
+
+func (t *Tracker) countsUptimeLocked(table string) bool {
+	return !t.isLookedAt[table] && t.records[table].Uptime < maxUptime
 }
 
 // NoteAnswer records that the server has answered a lookup in a table. The caller must have checked NeedsAnswers.
 func (t *Tracker) NoteAnswer(table string, at time.Time, difference Difference) {
-	t.update(table, func(r Record) Record { return r.withAnswer(at, difference) })
+	version := t.versionOf(table)
+	t.update(table, func(r Record) Record {
+		// A held copy differs from its server on purpose, so a difference during a restart or an election proves nothing.
+		if !r.IsHeld {
+			r = r.withDifference(difference, at, version)
+		}
+		if t.countsUptimeLocked(table) {
+			r = r.withAnswer(at)
+		}
+		return r
+	})
 }
 
 // NoteFailure records that a lookup in a table has got no answer from the server. The time until the next answer does not count.
@@ -146,8 +174,7 @@ func (t *Tracker) UpdateSyncState(table string) {
 		return
 	}
 	t.update(table, func(r Record) Record {
-		cause := r.Cause()
-		if state == Working || cause == NotBehind || cause == KeyDeleted {
+		if state == Working || r.isExplainedByHold() {
 			r = r.withoutEvidence()
 		}
 		r.IsHeld = state == Held
@@ -155,7 +182,7 @@ func (t *Tracker) UpdateSyncState(table string) {
 	})
 }
 
-// update replaces the record of a table with the result of edit.
+// update replaces the record of a table with the result of edit, which runs with the lock held.
 func (t *Tracker) update(table string, edit func(Record) Record) {
 	t.mu.Lock()
 	defer t.mu.Unlock()

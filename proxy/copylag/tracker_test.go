@@ -235,3 +235,95 @@ func TestTracker_ForgetDenial(t *testing.T) {
 		wantCause(t, startStandby(t, file), want)
 	}
 }
+
+func (a *agent) look(seconds int, finding copylag.Finding) {
+	a.NoteLook(table, copylag.Look{Began: at(seconds), Version: 7, Finding: finding})
+}
+
+// TestLook_ReplacesTwoMinutes ensures that no time counts while the looks work, and that the two minutes begin when they fail.
+func TestLook_ReplacesTwoMinutes(t *testing.T) {
+	for _, finding := range []copylag.Finding{copylag.FoundEqual, copylag.FoundNothingYet, copylag.FoundLag} {
+		a := newAgent()
+		answer(a.Tracker, 0, copylag.NoDifference)
+		a.look(30, finding)
+		answer(a.Tracker, 31, copylag.NoDifference)
+		answer(a.Tracker, 3000, copylag.NoDifference)
+		a.StopLooking(table)
+		answer(a.Tracker, 3600, copylag.NoDifference)
+		answer(a.Tracker, 3719, copylag.NoDifference)
+		wantCause(t, a.Tracker, copylag.NotBehind)
+		answer(a.Tracker, 3720, copylag.NoDifference)
+		wantCause(t, a.Tracker, copylag.KeptAnswering)
+	}
+}
+
+// TestLook_Findings ensures what each look makes of a difference that Postfix has seen at second 10.
+func TestLook_Findings(t *testing.T) {
+	for _, test := range []struct {
+		seen    copylag.Difference
+		began   int
+		finding copylag.Finding
+		want    copylag.Cause
+	}{
+		{seen: copylag.NoDifference, began: 11, finding: copylag.FoundChange, want: copylag.KeyChanged},
+		{seen: copylag.NoDifference, began: 11, finding: copylag.FoundDeletion, want: copylag.KeyDeleted},
+		{seen: copylag.ChangedKey, began: 11, finding: copylag.FoundEqual, want: copylag.NotBehind},
+		{seen: copylag.ChangedKey, began: 9, finding: copylag.FoundEqual, want: copylag.KeyChanged},
+		{seen: copylag.ChangedKey, began: 11, finding: copylag.FoundNothingYet, want: copylag.KeyChanged},
+		{seen: copylag.ChangedKey, began: 11, finding: copylag.FoundEmptied, want: copylag.KeyChanged},
+		{seen: copylag.DeletedKey, began: 11, finding: copylag.FoundEmptied, want: copylag.NotBehind},
+		{seen: copylag.DeletedKey, began: 11, finding: copylag.FoundLag, want: copylag.KeyDeleted},
+	} {
+		a := newAgent()
+		a.look(0, copylag.FoundEqual)
+		answer(a.Tracker, 10, test.seen)
+		a.look(test.began, test.finding)
+		if got := a.Record(table).Cause(); got != test.want {
+			t.Errorf("%+v: the cause is %v", test, got)
+		}
+	}
+}
+
+func newAgentWithVersion(version uint64) *agent {
+	a := newAgent()
+	a.UseVersions(func(string) uint64 { return version })
+	return a
+}
+
+// TestSighting ensures that only an own difference is published, and that it counts for the same and older versions of the copy.
+func TestSighting(t *testing.T) {
+	witness := newAgentWithVersion(7)
+	answer(witness.Tracker, 0, copylag.NoDifference)
+	answer(witness.Tracker, 120, copylag.NoDifference)
+	witness.NoteDenial(table)
+	if sighting, exists := witness.Sighting(table); exists {
+		t.Errorf("without a difference, %+v is published", sighting)
+	}
+
+	answer(witness.Tracker, 130, copylag.ChangedKey)
+	witness.NoteWithheldAnswers(table, 7, 8)
+	witness.NoteWithheldAnswers(table, 9, 10) // A sync has written version 9.
+	sighting, _ := witness.Sighting(table)
+	for version, want := range map[uint64]copylag.Cause{6: copylag.KeyChanged, 8: copylag.KeyChanged, 9: copylag.NotBehind} {
+		peer := newAgentWithVersion(version)
+		peer.TakeOver(table, sighting)
+		wantCause(t, peer.Tracker, want)
+		if repeated, exists := peer.Sighting(table); exists {
+			t.Errorf("the peer publishes %+v", repeated)
+		}
+	}
+}
+
+// TestFile_OfRelease3 ensures that the evidence in a file of release 3.0.0 counts, until a look has refuted it.
+func TestFile_OfRelease3(t *testing.T) {
+	file := newFile(t)
+	_, err := file.WriteString(`{"alias":{"last_sync":"2027-01-08T09:00:00Z","generation":3,"answer_time":121000000000,` +
+		`"last_answer":"2027-01-08T09:05:00Z","changed_key":true}}` + "\n")
+	must(t, err)
+	a := newAgent()
+	must(t, a.Load(file))
+	wantCause(t, a.Tracker, copylag.KeptAnswering)
+	a.look(0, copylag.FoundEqual)
+	must(t, a.Save(file))
+	wantCause(t, startStandby(t, file), copylag.NotBehind)
+}

@@ -1,10 +1,14 @@
 package sources
 
-// These tests stop the syncs of a relay while its server keeps working. The copies must then not answer, until a sync has succeeded.
+// These tests stop the syncs of a relay while its server keeps working. A copy that may differ from it must then not answer.
 
 import (
+	"bytes"
+	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -15,6 +19,7 @@ import (
 	"postraft/cmd/internal/kit"
 	"postraft/dict/base/testkit"
 	"postraft/ops/api"
+	"postraft/proxy/copylag"
 )
 
 // A lagSite has a migrated relay. Its table "domains" has a fallback copy. So has "boxes" with PostgreSQL, and with MariaDB a source.
@@ -164,6 +169,62 @@ func (s *lagSite) lastSyncInStatus() time.Time {
 	return lastSync
 }
 
+// lagRecords returns the records in the file that the agent shares with the front ends, by raft table.
+func (s *lagSite) lagRecords() (map[string]copylag.Record, error) {
+	content, err := os.ReadFile(s.lagPath())
+	if err != nil {
+		return nil, err
+	}
+	line, _, _ := bytes.Cut(content, []byte("\n"))
+	var records map[string]copylag.Record
+	err = json.Unmarshal(line, &records)
+	return records, err
+}
+
+func (s *lagSite) lagPath() string {
+	return filepath.Join(s.relay.Agent.Path("data"), copylag.FileName)
+}
+
+// checkUptime returns an error unless the server has been seen to answer in both tables, for at least some time.
+func (s *lagSite) checkUptime(least time.Duration) error {
+	records, err := s.lagRecords()
+	if err != nil {
+		return err
+	}
+	counted := 0
+	for _, record := range records {
+		if !record.LastAnswer.IsZero() && record.Uptime >= least {
+			counted++
+		}
+	}
+	if counted != 2 {
+		return fmt.Errorf("the records are %+v", records)
+	}
+	return nil
+}
+
+// advanceUptime shortens the two minutes, by setting their clock in the shared file. A running front end adopts the greater time.
+func (s *lagSite) advanceUptime(to time.Duration) {
+	s.t.Helper()
+	testkit.Eventually(s.t, "the clock is set", func() error {
+		records, err := s.lagRecords()
+		if err != nil {
+			return err
+		}
+		if s.checkUptime(to) == nil {
+			return nil
+		}
+		for table, record := range records {
+			record.Uptime = max(record.Uptime, to)
+			records[table] = record
+		}
+		line, err := json.Marshal(records)
+		kit.Must(s.t, err)
+		kit.Must(s.t, os.WriteFile(s.lagPath(), append(line, '\n'), 0o600))
+		return s.checkUptime(to)
+	})
+}
+
 // TestBehind_Standby ensures that the front end counts the two minutes itself, across reloads, and that the next agent knows the result.
 func TestBehind_Standby(t *testing.T) {
 	testkit.Long(t)
@@ -172,11 +233,15 @@ func TestBehind_Standby(t *testing.T) {
 	s.relay.Agent.End(syscall.SIGTERM)
 	s.awaitStatusText("standby")
 	s.relay.wantOutcome(kit.Delivered, s.known)
-	for range 4 {
-		time.Sleep(31 * time.Second) // This time is the subject of the test.
+	testkit.Eventually(t, "the clock runs", func() error { return s.checkUptime(0) })
+
+	// The last seconds pass in real time, and each lookup reaches a new front end.
+	testkit.Eventually(t, "the two minutes are over", func() error {
+		s.advanceUptime(117 * time.Second) // This is repeated, because a front end that writes at the same moment undoes it.
 		s.relay.Reload()
 		s.relay.wantOutcome(kit.Delivered, s.known)
-	}
+		return s.checkUptime(2 * time.Minute)
+	})
 	s.awaitStatusText("these copies are behind")
 
 	s.server.stop()
@@ -224,7 +289,67 @@ func TestBehind_LostPrivilege(t *testing.T) {
 				syncOnAllReaders(t, s.relay.Agent)
 				s.awaitBehind()
 			}
+			if kind == "pgsql" {
+				admin.Exec("REVOKE ALL ON SCHEMA public FROM PUBLIC") // The server then reports missing tables.
+				s.awaitBehind("boxes", "domains")
+				s.relay.Restart()
+				s.relay.wantOutcome(kit.Deferred, s.known)
+				s.wantFenceToEndDenial()
+				admin.Exec("GRANT USAGE ON SCHEMA public TO PUBLIC")
+			}
 			s.wantRecovery(s.known)
 		})
 	}
+}
+
+// wantFenceToEndDenial ensures that a lost privilege outlasts an outage, until an operator's sync has found the server down.
+func (s *lagSite) wantFenceToEndDenial() {
+	s.t.Helper()
+	s.server.stop()
+	s.relay.wantOutcome(kit.Deferred, s.known)
+	if output, code := s.relay.Agent.Command("", "source", "sync", s.anySource()); code == 0 {
+		s.t.Fatalf("the sync has succeeded: %s", output)
+	}
+	s.awaitBehind()
+	s.relay.wantOutcome(kit.Delivered, s.known)
+	s.server.Start()
+}
+
+// anySource returns the name of one of the raft tables that are synchronized from the database.
+func (s *lagSite) anySource() string {
+	return slices.Min(slices.Collect(maps.Keys(awaitReaders(s.t, s.relay.Agent))))
+}
+
+// TestBehind_Looks ensures that a relay without a quorum and without mail finds out by itself which copies are right. The first look takes
+// 30 seconds to come; package sourcesync tests the rest on the simulated clock.
+func TestBehind_Looks(t *testing.T) {
+	testkit.Long(t)
+	t.Parallel()
+	s := startLagSite(t, "mysql", 2)
+	s.agents[1].End(syscall.SIGTERM)
+	s.awaitStatusText("no contact with a leader")
+	s.relay.wantOutcome(kit.Delivered, s.known)
+	testkit.Eventually(t, "the clock runs", func() error { return s.checkUptime(0) })
+	testkit.Within(t, testkit.LongPatience, "the first look has refuted the clock", func() error {
+		records, err := s.lagRecords()
+		if err != nil {
+			return err
+		}
+		for table, record := range records {
+			if record.Evidence != (copylag.Evidence{}) {
+				return fmt.Errorf("the record of %s is %+v", table, record)
+			}
+		}
+		return nil
+	})
+
+	s.server.stop()
+	s.relay.wantOutcome(kit.Delivered, s.known)
+
+	s.server.Start()
+	s.addUser()
+	s.awaitBehind("boxes")
+	s.server.stop()
+	s.relay.Restart()
+	s.relay.wantOutcome(kit.Deferred, s.known)
 }

@@ -10,6 +10,8 @@ package database
 //	trackLags       every second       tells it whether the syncs work, and saves its records to a file
 //	noteLastSyncs   every 5 seconds    tells it when each copy was last refreshed
 //
+// Package sourcesync feeds it too, with its comparisons of the copies and with what other relays have seen.
+//
 // The file lets the records survive a restart. The standby process, which answers while the agent is down, reads and writes it too.
 
 import (

@@ -103,7 +103,7 @@ func New(config Config) *Manager {
 		PostfixConfigDir: config.Settings.PostfixConfig,
 		CompareEvery:     config.Poll,
 	})
-	m.lags = copylag.NewTracker(m.syncer.SyncState)
+	m.lags = m.syncer.Lags()
 	m.setLagFileWarning(m.loadLags())
 	return m
 }

@@ -31,6 +31,7 @@ type batch struct {
 	service  *service.Service
 	database *databaseReader // nil for a command
 	effort   source.Effort
+	lookers  int // see source.Round
 
 	tables  []*tableSync
 	skipped []*trackedSource // the other tables of the database, which are not due, or are read on another connection
@@ -44,6 +45,8 @@ type tableSync struct {
 	src     *trackedSource
 	options tables.ImportOptions
 	rows    *atomic.Int64 // counts the rows that are read
+
+	copyProgress *copyProgress // of a fallback copy; that of src, unless the batch is a look
 
 	syncState
 }
@@ -85,7 +88,7 @@ type preparedState struct {
 }
 
 func newTableSync(src *trackedSource, options tables.ImportOptions) *tableSync {
-	return &tableSync{src: src, options: options, rows: new(atomic.Int64)}
+	return &tableSync{src: src, options: options, rows: new(atomic.Int64), copyProgress: &src.copyProgress}
 }
 
 func (t *tableSync) name() string {
@@ -137,8 +140,7 @@ func (b *batch) failBeforeRead(err error) {
 
 // runOnce makes one attempt, which does not depend on an earlier one.
 func (b *batch) runOnce(ctx context.Context) {
-	mostPatient := slices.MaxFunc(b.tables, func(x, y *tableSync) int { return cmp.Compare(x.src.table.Every, y.src.table.Every) })
-	ctx, cancel := mostPatient.src.table.withSyncTimeout(ctx)
+	ctx, cancel := b.withTimeout(ctx)
 	defer cancel()
 	for _, t := range b.tables {
 		t.syncState = syncState{}
@@ -152,12 +154,7 @@ func (b *batch) runOnce(ctx context.Context) {
 		return
 	}
 
-	b.read(ctx)
-	if b.effort == source.WhatIsDue && b.mayOverlookEmptyDatabase(ctx) {
-		b.discardRead()
-		b.effort = source.AllTables
-		b.read(ctx)
-	}
+	b.readWhatMatters(ctx)
 	b.prepare(ctx)
 	withdrawn := b.withdrawChangedKeys()
 	b.commit(ctx, slices.Concat(b.tables, withdrawn))
@@ -170,10 +167,26 @@ func (b *batch) runOnce(ctx context.Context) {
 	}
 }
 
+// withTimeout returns the context for one attempt, which may take as long as the most patient table allows.
+func (b *batch) withTimeout(ctx context.Context) (context.Context, context.CancelFunc) {
+	mostPatient := slices.MaxFunc(b.tables, func(x, y *tableSync) int { return cmp.Compare(x.src.table.Every, y.src.table.Every) })
+	return mostPatient.src.table.withSyncTimeout(ctx)
+}
+
+// readWhatMatters is step 1. It reads again, with the large tables, if those decide whether a table counts as emptied.
+func (b *batch) readWhatMatters(ctx context.Context) {
+	b.read(ctx)
+	if b.effort == source.WhatIsDue && b.mayOverlookEmptyDatabase(ctx) {
+		b.discardRead()
+		b.effort = source.AllTables
+		b.read(ctx)
+	}
+}
+
 // discardRead undoes step 1.
 func (b *batch) discardRead() {
 	for _, t := range b.tables {
-		t.src.copyProgress.discardUpdate(t.reported)
+		t.copyProgress.discardUpdate(t.reported)
 		t.syncState = syncState{}
 	}
 }

@@ -168,7 +168,18 @@ func (s *site) startWith(node *clustertest.Node, sources []sourcesync.Table, wat
 	a.SetWatchedFiles(watched)
 	a.board = board.Open(node.Node, filepath.Join(s.dir, "board-"+node.Name()), slog.New(slog.DiscardHandler))
 	a.coordinator = a.Join(a.service, a.board)
-	s.run(node, a, a.board.Run, a.coordinator.Run)
+	s.run(node, a, a.board.Run, a.coordinator.Run, a.updateLags(sources))
+}
+
+// updateLags returns the job with which the real agent tells its tracker whether the syncs work.
+func (a *agent) updateLags(sources []sourcesync.Table) func(context.Context) {
+	return func(ctx context.Context) {
+		task.Every(ctx, time.Second, func() {
+			for _, table := range sources {
+				a.Lags().UpdateSyncState(table.Table)
+			}
+		})
+	}
 }
 
 func (s *site) agent(node *clustertest.Node) *agent {

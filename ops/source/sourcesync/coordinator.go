@@ -46,6 +46,8 @@ type Coordinator struct {
 	troubleSince map[string]time.Time // by table and reader; only on the leader
 	shown        map[task.Failure]bool
 	emptied      []string // as last announced
+
+	knownSightings map[postedSighting]bool // those of other nodes that this node has dealt with
 }
 
 // Join returns the Coordinator of the Syncer. From now on, the Syncer knows the sources of all nodes. The caller must call Run.
@@ -82,12 +84,15 @@ func (c *Coordinator) Run(ctx context.Context) {
 	defer definitions.Stop()
 	var jobs task.Jobs[syncJob]
 	defer jobs.Stop()
+	var lookers task.Jobs[*databaseReader]
+	defer lookers.Stop()
 	for ctx.Err() == nil {
 		changedCh := c.board.Changed()
 		leaderChangedCh := c.node.LeaderChanged()
 		definitions.Reconcile(ctx, c.syncer.trackedSources(), c.watchDefinition)
 		c.update()
 		jobs.Reconcile(ctx, c.syncJobs(), c.perform)
+		lookers.Reconcile(ctx, c.databasesToLookAt(), c.runLooker)
 		select {
 		case <-changedCh:
 		case <-leaderChangedCh:
@@ -145,6 +150,7 @@ func (c *Coordinator) postLocked(known *site) error {
 		Provenances:   maps.Clone(known.provenances),
 		StaleTables:   c.staleStates.toPost(),
 		Requests:      c.staleStates.requests(),
+		Sightings:     c.syncer.ownSightings(),
 	}
 	for table, source := range c.syncer.trackedSources() {
 		if own.Assignments[table].Reader != c.node.ID() {
@@ -168,6 +174,7 @@ func (c *Coordinator) postLocked(known *site) error {
 	c.announceEmptiedLocked(known)
 	c.showLocked(c.faults())
 	c.updateStaleLocked(known)
+	c.takeOverSightingsLocked(known)
 	own.Registrations = c.revisedRegistrations(known)
 	own.StaleTables = c.staleStates.toPost()
 	own.Requests = c.staleStates.requests()

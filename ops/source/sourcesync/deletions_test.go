@@ -104,7 +104,7 @@ func TestDeletions_MaxRemovalHoldsOnlyDeletions(t *testing.T) {
 			opstest.Alter(s.T, s.agent(s.Leader()).service.Node(), &fsm.Set{Table: "boxes", Change: dict.SettingsChange{MaxRemoval: new(10)}})
 			s.server.Delete("mailbox", "box1")
 			s.awaitStale("boxes")
-			time.Sleep(10 * time.Minute)
+			time.Sleep(time.Minute) // After a minute of failures, a sync would be retried only every 15 seconds.
 
 			s.server.Put("mailbox", "box2@example.com example.com moved/")
 			time.Sleep(3 * time.Second)

@@ -73,10 +73,10 @@ func (b *batch) prepareFallback(t *tableSync) error {
 	}
 
 	updated := b.updatedEntries(t)
-	t.src.copyProgress.recordUpdate(updated)
+	t.copyProgress.recordUpdate(updated)
 	if table != nil && isUnfinishedReplacement(t) {
 		t.keepReason = keptForReplacement
-		t.src.copyProgress.setReplacement(updated)
+		t.copyProgress.setReplacement(updated)
 		return nil
 	}
 	hasChanged := table == nil || updated.Digest() != table.Permanent().Digest()
@@ -106,14 +106,14 @@ func isUnfinishedReplacement(t *tableSync) bool {
 	if update.HasSecretValues {
 		return false // The values have turned out to be passwords. The committed copy may contain them, so it is replaced at once.
 	}
-	isReplacement := update.ReplacesFinishedCopy || t.src.copyProgress.currentReplacement() != nil
+	isReplacement := update.ReplacesFinishedCopy || t.copyProgress.currentReplacement() != nil
 	return isReplacement && !update.IsFinished
 }
 
 // entriesBeforeUpdate returns the entries that the update of a copy builds on: its replacement if it has one, or else the committed table.
 // It returns nil if there is neither.
 func (b *batch) entriesBeforeUpdate(t *tableSync) *packed.Table {
-	if replacement := t.src.copyProgress.currentReplacement(); replacement != nil {
+	if replacement := t.copyProgress.currentReplacement(); replacement != nil {
 		return replacement
 	}
 	if table, exists := b.state.Table(t.name()); exists {
@@ -147,12 +147,12 @@ func withEdits(table *packed.Table, edits map[string]string) *packed.Table {
 func (b *batch) concludeFallback(t *tableSync) {
 	isUpdateDropped := t.err != nil || t.options.DryRun || t.keepReason == keptForLag
 	if isUpdateDropped {
-		t.src.copyProgress.discardUpdate(t.reported) // The next batch repeats the update.
+		t.copyProgress.discardUpdate(t.reported) // The next batch repeats the update.
 		return
 	}
 	if t.keepReason == notKept {
-		t.src.copyProgress.setReplacement(nil) // Any replacement has been committed.
+		t.copyProgress.setReplacement(nil) // Any replacement has been committed.
 	}
 	shareOfTime := b.readResult.Busy / time.Duration(len(b.tables))
-	t.src.copyProgress.recordBatch(t.outcome.OldestAnswer, shareOfTime)
+	t.copyProgress.recordBatch(t.outcome.OldestAnswer, shareOfTime)
 }

@@ -47,6 +47,7 @@ func (b *batch) readDatabase(ctx context.Context) {
 		Interval:       first.table.shortestInterval(),
 		StatementLimit: b.database.lane.statementLimit(),
 		UnreadSources:  b.unreadSources(),
+		Lookers:        b.lookers,
 	}
 	// The answer may take seconds while Postfix's configuration is being read, so all tables share it.
 	foldsUTF8 := sync.OnceValue(func() bool { return b.service.AllRelaysFoldUTF8(ctx) })
@@ -102,10 +103,10 @@ func (b *batch) roundTable(ctx context.Context, t *tableSync) source.RoundTable 
 	}
 
 	table.Source.HasSecretValues = b.service.HasSecretValues(ctx, table.Source.FallbackFor())
-	t.reported = t.src.copyProgress.takeReported()
+	t.reported = t.copyProgress.takeReported()
 	table.Reported = t.reported
 	base := b.entriesBeforeUpdate(t)
-	table.IsEdited = !t.src.copyProgress.matchesLastUpdate(base)
+	table.IsEdited = !t.copyProgress.matchesLastUpdate(base)
 	if base != nil {
 		table.Stored = base
 	}

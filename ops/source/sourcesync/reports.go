@@ -48,8 +48,12 @@ func (c *Coordinator) WithholdAnswers(ctx context.Context, table string, keys []
 	// The change counts as a sync, so that a sync which has read the server earlier cannot undo it.
 	request := service.NewImportRequest(table, tables.ImportOptions{Merge: true, Force: true, UTF8: true, Way: fsm.WayServer})
 	request.OverrideSource = true
-	_, err := c.syncer.submit(ctx, c.service, request, entries.All())
-	return err
+	result, err := c.syncer.submit(ctx, c.service, request, entries.All())
+	if err != nil {
+		return err
+	}
+	c.syncer.lags.NoteWithheldAnswers(table, result.Import.Was, result.Import.Version)
+	return nil
 }
 
 // takeReport answers a question with a fallbackReport.

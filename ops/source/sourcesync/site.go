@@ -11,6 +11,7 @@ import (
 	"postraft/cluster"
 	"postraft/cluster/board"
 	"postraft/ops/api"
+	"postraft/proxy/copylag"
 )
 
 const subject board.Subject = "sources"
@@ -26,6 +27,8 @@ type record struct {
 	Provenances   map[string]provenance     `json:"provenances,omitempty"`   // likewise
 	StaleTables   map[string]api.StaleTable `json:"stalls,omitempty"`        // that deserve a warning, by table
 	Requests      map[string]uint64         `json:"requests,omitempty"`      // by table; see receipts.go
+
+	Sightings map[string]copylag.Sighting `json:"sightings,omitempty"` // by table; see sightings.go
 }
 
 // A sourceReport is what a node says about a source that it defines.
@@ -98,6 +101,8 @@ type site struct {
 	provenances   map[string]provenance                // by table
 	stale         map[string]map[string]api.StaleTable // by server id and table
 	requests      map[string][]uint64                  // by table
+
+	sightings []postedSighting
 
 	lacksOthers bool // the cluster has other servers, but the board has no record from any of them, as on a node that has just joined
 }
@@ -223,6 +228,9 @@ func (r *siteReader) read() *site {
 		s.stale[entry.ID] = posted.StaleTables
 		for table, index := range posted.Requests {
 			s.requests[table] = append(s.requests[table], index)
+		}
+		for table, sighting := range posted.Sightings {
+			s.sightings = append(s.sightings, postedSighting{server: entry.ID, table: table, Sighting: sighting})
 		}
 		s.faults = append(s.faults, posted.Faults...)
 	}

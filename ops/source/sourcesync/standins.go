@@ -33,6 +33,11 @@ func (s *Syncer) hasOriginal(table string) bool {
 	return s.config.HasOriginal != nil && s.config.HasOriginal(table)
 }
 
+// isStandIn reports whether Postfix on this host needs the raft table of a source only while its server is down.
+func (s *Syncer) isStandIn(src *trackedSource) bool {
+	return src.table.Source.IsFallback() || s.hasOriginal(src.table.Table)
+}
+
 // IsEmptied reports whether the last sync of a table has found it emptied. It does not block.
 func (s *Syncer) IsEmptied(table string) bool {
 	c := s.coordinator.Load()

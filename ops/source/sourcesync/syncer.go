@@ -25,7 +25,8 @@
 //     until the original one can read again. Meanwhile, a database host that lags removes no entries (origin.go).
 //  4. Every node derives the same warnings from the records (faults.go), and passes "source sync" on to the reader (manual.go).
 //
-// Imports that are refused alone may be committed together (together.go).
+// Imports that are refused alone may be committed together (together.go). While no sync can be stored, each node compares the tables
+// that stand in for a server with that server (looker.go), and tells the others of a difference (sightings.go).
 //
 // # Stale tables
 //
@@ -52,6 +53,7 @@ import (
 	"postraft/ops/api"
 	"postraft/ops/host/task"
 	"postraft/ops/source"
+	"postraft/proxy/copylag"
 )
 
 // A Table configures the source of one table.
@@ -104,6 +106,7 @@ type Syncer struct {
 	lineages    lineageStore
 	proposals   proposalStore
 	files       ownFiles
+	lags        *copylag.Tracker
 	coordinator atomic.Pointer[Coordinator] // nil without one
 
 	postfixVersion postfixVersion
@@ -118,6 +121,8 @@ type Syncer struct {
 func New(config Config) *Syncer {
 	config.CompareEvery = cmp.Or(config.CompareEvery, defaultCompareInterval)
 	s := &Syncer{config: config, configuredCh: make(chan struct{}, 1)}
+	s.lags = copylag.NewTracker(s.SyncState)
+	s.lags.UseVersions(s.versionOf)
 	s.tracked.Store(&map[string]*trackedSource{})
 	s.Configure(config.Tables, config.PostfixConfigDir)
 	return s

@@ -110,7 +110,7 @@ func TestIsFenced(t *testing.T) {
 		s.awaitNoneStale()
 		wantFenced := func(want bool) {
 			s.Helper()
-			time.Sleep(2 * time.Minute) // This is longer than the pause after a failed sync.
+			time.Sleep(30 * time.Second) // This is longer than the pause after a failed sync.
 			for _, node := range s.Nodes {
 				for name := range s.tables {
 					if got := s.agent(node).coordinator.IsFenced(name); got != want {

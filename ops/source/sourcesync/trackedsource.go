@@ -45,6 +45,10 @@ type progress struct {
 	// These describe a fallback copy; see copyProgress.
 	OldestAnswer time.Time     `json:"oldest_answer,omitzero"`
 	TotalBusy    time.Duration `json:"total_busy,omitzero"`
+
+	// RefusedLookLogin is the loginHint of a login that the server has refused in the node's last look. The board needs a leader, which
+	// is usually missing then.
+	RefusedLookLogin string `json:"refused_look_login,omitempty"`
 }
 
 // report returns what the other nodes should know.

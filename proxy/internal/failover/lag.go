@@ -55,7 +55,9 @@ func (q *Query) reportAnswer(difference copylag.Difference) {
 		tracker.NoteAnswer(copyName, now, difference)
 		q.table.state.lagProbe.postpone(now)
 	case answeredByEither:
-		q.session.probeIfDue(q.table, q.request.Request, now) // The answer to the probe is reported instead.
+		if tracker.CountsUptime(copyName) {
+			q.session.probeIfDue(q.table, q.request.Request, now) // The answer to the probe is reported instead.
+		}
 	case answeredByPostfix:
 		// This says nothing about the server.
 	}

@@ -36,9 +36,9 @@ const (
 // A Pool chooses among the hosts of one database. It keeps a connection between two readings while Run is running. The zero value is ready
 // to use, and it is safe for concurrent use.
 type Pool struct {
-	mu        sync.Mutex // guards the fields below
-	isRunning bool
-	readTime  time.Duration // of the last reading that has completed or hung
+	mu       sync.Mutex    // guards the fields below
+	runners  int           // the calls of Run that have not returned
+	readTime time.Duration // of the last reading that has completed or hung
 
 	// refusals outlast a change of the login, because the next reading may be for a table whose file has not been edited yet.
 	refusals map[loginAtHost]refusal
@@ -70,6 +70,7 @@ type refusal struct {
 }
 
 // Run maintains the connections until ctx ends, and then closes them. The Pool still remembers its hosts, and may be run again.
+// If several calls overlap, the last one to return closes the connections.
 func (p *Pool) Run(ctx context.Context) {
 	p.start()
 	defer p.stop()
@@ -102,14 +103,16 @@ func (p *Pool) LastRefusal() time.Time {
 func (p *Pool) start() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.isRunning = true
+	p.runners++
 }
 
 func (p *Pool) stop() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.isRunning = false
-	closeIdle(p.hosts...)
+	p.runners--
+	if p.runners == 0 {
+		closeIdle(p.hosts...)
+	}
 }
 
 func closeIdle(hosts ...*hostState) {
@@ -237,7 +240,7 @@ func (p *Pool) put(connection *Connection) {
 	defer p.mu.Unlock()
 	host := p.hostLocked(connection.host)
 	host.isDown = false
-	if p.isRunning && connection.sessionKey == p.sessionKey && host.idle == nil {
+	if p.runners > 0 && connection.sessionKey == p.sessionKey && host.idle == nil {
 		host.idle = connection
 	} else {
 		connection.Close()

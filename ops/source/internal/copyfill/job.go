@@ -118,6 +118,11 @@ type Result struct {
 
 	Challenge Challenge // how far the challenge has come
 
+	// Unproven lists the probes that had no valid proof, because they are new or their rows have changed. Unanswered is the number of those
+	// that still have none.
+	Unproven   []string
+	Unanswered int
+
 	// These list the probes that the server finds now and did not before, finds with another value, and no longer finds.
 	Added, Changed, Removed []string
 

@@ -140,6 +140,10 @@ func (u *update) summarize(unasked []copytable.Probe, renewedSpan uint64) Result
 		Pending:               len(unasked) + u.postponed,
 		RenewedSpan:           renewedSpan, // how far the renewal of old answers has advanced
 	}
+	result.Unanswered = result.Pending
+	for _, probe := range u.pending {
+		result.Unproven = append(result.Unproven, probe.Key)
+	}
 	u.describeChanges(&result, unasked)
 	return result
 }

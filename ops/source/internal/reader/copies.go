@@ -70,6 +70,7 @@ func (a *attempt) updateCopy(ctx context.Context, t *task, siteNames func() *cop
 		Memory:    t.Memory,
 		Names:     siteNames,
 	}
+	past.renewal.readers = a.request.Readers
 	job.RenewFrom, job.RenewSpan = past.renewal.due(a.request.Effort)
 	result, err := copyfill.Update(job)
 	if err != nil {

@@ -36,7 +36,7 @@ const (
 // refreshSample gives a copy a new sample and a further challenge if that is due. It returns an error only if the connection is lost.
 func (a *attempt) refreshSample(ctx context.Context, t *task) error {
 	past := a.history.copyOf(t)
-	if time.Since(past.sampledAt) < sampleInterval {
+	if time.Since(past.sampledAt) < stretch(sampleInterval, a.request.Readers) {
 		return nil
 	}
 	past.sampledAt = time.Now() // Even a failure counts, or a query that breaks the connection would make every round fail.

@@ -59,7 +59,7 @@ func (a *attempt) examineCopies(ctx context.Context) error {
 	if err := a.readTables(ctx, a.unreadTables()); err != nil {
 		return err
 	}
-	recheckAt := time.Now().Add(largeTablePause(a.busy - busyBefore))
+	recheckAt := time.Now().Add(stretch(largeTablePause(a.busy-busyBefore), a.request.Readers))
 
 	for _, t := range workingTasks(a.copies) {
 		known := a.history.copyOf(t)

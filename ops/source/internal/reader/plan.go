@@ -22,7 +22,7 @@ func (a *attempt) loadPlan(ctx context.Context, t *task) error {
 	t.query = *t.Query
 	t.query.Encoding = t.DefaultEncoding()
 	known := a.history.copyOf(t)
-	if known.plan != nil && time.Since(known.plannedAt) < maxPlanAge && a.request.Effort != OnRequest {
+	if known.plan != nil && time.Since(known.plannedAt) < stretch(maxPlanAge, a.request.Readers) && a.request.Effort != OnRequest {
 		t.query.Plan = *known.plan
 		return nil
 	}

@@ -61,6 +61,14 @@ type Request struct {
 
 	// Interval is the time between two rounds that the caller would like. It only affects Result.Advice.
 	Interval time.Duration
+
+	// Readers is the number of nodes that run such rounds, if there are several. Each then does its periodic work that much less often.
+	Readers int
+}
+
+// stretch returns the period of some work for one of several readers, given the period for a single one.
+func stretch(period time.Duration, readers int) time.Duration {
+	return period * time.Duration(max(readers, 1))
 }
 
 // A Table is a source or a fallback copy to read.

@@ -29,6 +29,7 @@ const (
 type renewal struct {
 	isVolatile bool
 	period     time.Duration
+	readers    int // see Request.Readers
 
 	cursor uint64    // additions wrap around
 	dueAt  time.Time // when the cursor should have been where it is; earlier than its last move if the budget has not sufficed
@@ -37,7 +38,7 @@ type renewal struct {
 }
 
 func (r *renewal) isDue() bool {
-	return r.period > 0 && time.Since(r.dueAt) >= min(r.period, maxRenewalPause)
+	return r.period > 0 && time.Since(r.dueAt) >= min(r.period, stretch(maxRenewalPause, r.readers))
 }
 
 // due returns the part of the circle to renew now, as copyfill.Job has it.
@@ -74,7 +75,7 @@ func (r *renewal) record(job copyfill.Job, result copyfill.Result) {
 	isFirst := r.period == 0
 	maxAge := copyfill.MaxAge(job.Query, result)
 	r.isVolatile = maxAge > 0
-	r.period = cmp.Or(maxAge, stablePeriod)
+	r.period = stretch(cmp.Or(maxAge, stablePeriod), r.readers)
 
 	r.cursor += result.RenewedSpan
 	switch {
