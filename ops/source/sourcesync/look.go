@@ -58,7 +58,11 @@ func (l *looker) look(ctx context.Context, due []*lookedAtTable, members int) lo
 	b.readWhatMatters(ctx)
 	result.round = b.readResult
 
-	for _, t := range b.readTables() {
+	for _, t := range b.tables {
+		if t.err != nil {
+			t.dropUpdate()
+			continue
+		}
 		t.mayDelete = b.deletionCaseOf(ctx, t).verdict()
 		stored, _ := b.state.Table(t.name())
 		if finding, isKnown := b.findingOf(t, stored, l.tables[t.src].draft); isKnown {
@@ -100,9 +104,7 @@ func (l *looker) newLookBatch(due []*lookedAtTable, members int) *batch {
 // findingOf takes steps 2 and 3 for a table that has been read. isKnown is false if the look cannot tell whether the table differs.
 func (b *batch) findingOf(t *tableSync, stored *fsm.Table, draft *draftCopy) (finding copylag.Finding, isKnown bool) {
 	if t.mayDelete == nothing {
-		if t.isFallback() {
-			t.copyProgress.discardUpdate(nil) // The draft keeps its answers, as the copy would. The next look repeats the update.
-		}
+		t.dropUpdate() // A draft keeps its answers, as the copy would.
 		return copylag.FoundEmptied, true
 	}
 	var difference tableDifference
@@ -128,6 +130,13 @@ func (b *batch) findingOf(t *tableSync, stored *fsm.Table, draft *draftCopy) (fi
 		return copylag.FoundEqual, true
 	default:
 		return copylag.FoundNothingYet, true
+	}
+}
+
+// dropUpdate makes the next look repeat the update of a fallback copy, because this look has not applied it to the draft.
+func (t *tableSync) dropUpdate() {
+	if t.isFallback() {
+		t.copyProgress.discardUpdate(nil)
 	}
 }
 

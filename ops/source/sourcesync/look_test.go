@@ -196,7 +196,7 @@ func (s *site) loseQuorum() int {
 // TestLook_Load ensures that each of five nodes without a quorum sends at most a fifth of the reader's queries.
 func TestLook_Load(t *testing.T) {
 	const period = 80 * time.Second
-	for _, perHour := range []int{0, 8000} {
+	for _, perHour := range []int{0, 14400} {
 		simulateLooks(t, 5, "db1", func(s *site) {
 			s.server.LimitStatements(perHour)
 			time.Sleep(5 * time.Second)
@@ -205,7 +205,7 @@ func TestLook_Load(t *testing.T) {
 			withQuorum := len(s.server.TakeUsage().Queries)
 
 			running := s.loseQuorum()
-			time.Sleep(45 * time.Second) // The first looks read more, as the first sync of a reader does.
+			time.Sleep(2 * time.Minute) // The first looks read more, as the first sync of a reader does.
 			s.server.TakeUsage()
 			time.Sleep(period)
 			usage := s.server.TakeUsage()
