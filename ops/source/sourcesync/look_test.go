@@ -181,6 +181,34 @@ func TestSighting_ReturningNode(t *testing.T) {
 	})
 }
 
+// TestSighting_CountsOnce ensures that the sighting of a node that is down does not count again in the next outage, once a sync has worked.
+func TestSighting_CountsOnce(t *testing.T) {
+	simulateDatabase(t, 3, func(s *site) {
+		s.hasOriginals = true
+		s.define("aliases", "db1", aliasDump)
+		s.startAll()
+		s.awaitNoneStale()
+		witness, others := s.Leader(), s.Followers()
+		for _, node := range others {
+			s.kill(node)
+		}
+		s.server.Put("alias", "alias7@example.com elsewhere@example.net")
+		s.wantBehindAfter(time.Minute, witness, "aliases")
+		s.server.Stop()
+		for _, node := range others {
+			s.restart(node)
+		}
+		s.wantBehindAfter(15*time.Second, others[0], "aliases")
+
+		s.kill(witness)
+		s.server.Put("alias", "alias7@example.com box7@example.com") // The next sync changes nothing, so the version stays.
+		s.server.Start()
+		s.wantBehindAfter(time.Minute, others[0])
+		s.server.Stop()
+		s.wantBehindAfter(15*time.Second, others[0])
+	})
+}
+
 // loseQuorum kills a bare majority of the voters, and returns the number of nodes that still run.
 func (s *site) loseQuorum() int {
 	voters := s.Leader().Status().Voters
