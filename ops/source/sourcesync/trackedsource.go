@@ -45,6 +45,10 @@ type progress struct {
 	// These describe a fallback copy; see copyProgress.
 	OldestAnswer time.Time     `json:"oldest_answer,omitzero"`
 	TotalBusy    time.Duration `json:"total_busy,omitzero"`
+
+	// RefusedLookLogin is the loginHint of a login that the server has refused in the node's last look. The board needs a leader, which
+	// is usually missing then.
+	RefusedLookLogin string `json:"refused_look_login,omitempty"`
 }
 
 // report returns what the other nodes should know.
@@ -143,6 +147,9 @@ func (o *trackedSource) recordAccount(refused loginRefusal, result source.RoundR
 	o.state.RefusedAt = refused.at.UTC()
 	o.state.HasHostDown = errors.Is(result.Err, source.ErrUnreachable)
 	o.state.AccountAdvice = result.Advice
+	if hasReachedServer := result.Err == nil && len(result.Outcomes) > 0; hasReachedServer {
+		o.state.IsFenced = false
+	}
 }
 
 // recordFailureKind records the details of a sync's failure; see sourceReport.
@@ -214,6 +221,7 @@ func (o *trackedSource) recordSyncLocked(began syncStart, result tables.ImportRe
 	// A sync that has hung may have read its entries long ago, so it does not count.
 	hasHung := isOverdue && began.at.Before(o.dueBy)
 	o.state.HasRead = began.digest == o.state.Digest && !hasHung
+	o.state.IsFenced = false
 	// A manual sync may have begun later, and ended earlier.
 	o.receipts.latest = receipt{Began: max(began.index, o.receipts.latest.Began), Version: result.Version}
 	if !wasHealthy {
