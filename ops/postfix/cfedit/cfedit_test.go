@@ -230,3 +230,22 @@ func TestMain_Members(t *testing.T) {
 	main.RemoveMember("mirror", "a=cidr:/a")
 	wantText(t, "removed from the first line", main.Bytes(), "mirror = b")
 }
+
+// TestEdit_PrependAndRemove ensures that words can be put before a list, and be removed again, without a trace in the layout.
+func TestEdit_PrependAndRemove(t *testing.T) {
+	for seed := range uint64(2000) {
+		ty := newTypist(seed)
+		list := ty.pick("a,b", "a,~b", "a b", "check x,~b", "a check x", "check x check y")
+		mainCF := ty.file(ty.shuffled("list~=~"+list, "other~=~1")...)
+		masterCF := ty.file("smtp inet n - n - - smtpd -o {~list~=~" + list + "~}")
+		main := cfedit.ParseMain([]byte(mainCF))
+		master := cfedit.ParseMaster([]byte(masterCF))
+		inMain, _ := main.Value("list")
+		inMaster, _ := master.Override("smtp/inet", "list")
+		for _, head := range []string{ty.pick("new, ", "check new, ", "check new "), ""} {
+			main.Set("list", head+inMain)
+			master.SetOverride("smtp/inet", "list", head+inMaster)
+		}
+		wantText(t, fmt.Sprint("seed ", seed), append(main.Bytes(), master.Bytes()...), mainCF+masterCF)
+	}
+}

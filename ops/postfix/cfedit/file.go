@@ -96,6 +96,18 @@ func (f *file) removeFields(fields ...maincf.Span) {
 	}
 }
 
+// removeLeadingField removes a field that other fields follow. If the next is on the same line, it takes the place of the removed one, so
+// "name=new, old" becomes "name=old". That is the opposite of how rewrite inserts a field.
+func (f *file) removeLeadingField(field maincf.Span) {
+	line := f.physicalLines(field)
+	after := strings.TrimLeft(f.text[field.To:line.To], dict.Blanks)
+	if after == "" {
+		f.removeFields(field)
+		return
+	}
+	f.replace(maincf.Span{From: field.From, To: line.To - len(after)}, "")
+}
+
 // rewrite turns a list of fields, which follows the offset start, into the wanted words. A word that is in both lists keeps its place,
 // and so does everything between the fields.
 //
@@ -114,7 +126,7 @@ func (f *file) rewrite(start int, fields maincf.Words, wanted []string) {
 	switch {
 	case len(fields) > len(wanted) && slices.Index(fields.In(f.text), wanted[0]) > 0:
 		f.rewrite(first.To, fields[1:], wanted)
-		f.removeFields(first)
+		f.removeLeadingField(first)
 	case len(fields) < len(wanted) && slices.Index(wanted, f.at(first)) > 0:
 		f.rewrite(start, fields, wanted[1:])
 		f.insert(first.From, wanted[0]+" ")

@@ -14,12 +14,12 @@ import (
 	"postraft/dict"
 )
 
-// deferLookup matches both forms of the defer lookup, with the separators after it:
+// deferLookup matches both forms of the defer lookup, with the separator after it:
 //
 //	check_recipient_access proxy:raft:postraft.defer,
 //	proxy:raft:postraft.defer,      in proxy_read_maps, and in the two restriction lists where that check is the default
 var deferLookup = regexp.MustCompile(
-	`((?i:check_recipient_access)[\s,]+)?proxy:` + dict.RaftType + `:` + regexp.QuoteMeta(dict.DeferTable) + `([\s,]+|$)`)
+	`((?i:check_recipient_access)[\s,]+)?proxy:` + dict.RaftType + `:` + regexp.QuoteMeta(dict.DeferTable) + `(\s*,\s*|\s+|$)`)
 
 // correctRestrictions leaves at most one of the two changes in place. A later step inserts the defer lookup where it is missing.
 func (b *Baseline) correctRestrictions() {

@@ -36,6 +36,7 @@ func TestWanted_DeferLookup(t *testing.T) {
 	}{
 		"with commas":       {param: relayList, before: "permit_mynetworks, " + rejectUnauth, head: lookup + ", "},
 		"with blanks":       {param: relayList, before: "permit_auth_destination reject", head: lookup + " "},
+		"after a comma":     {param: relayList, before: ", " + rejectUnauth, head: lookup + ", "},
 		"in a class":        {param: "closed", before: rejectUnauth, head: lookup + ", ", others: []string{"smtpd_restriction_classes = closed"}},
 		"behind a name":     {param: relayList, before: "${common}", head: lookup + ", ", others: []string{"common = " + rejectUnauth}},
 		"under stress":      {param: relayList, before: "${stress?{" + rejectUnauth + "}:{" + deferUnauth + "}}", head: lookup + ", "},
