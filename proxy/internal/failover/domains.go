@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"postraft/dict/stale"
+	"postraft/proxy/internal/breaker"
 	"postraft/proxy/internal/nonblock"
 	"postraft/proxy/internal/wire"
 )
@@ -46,11 +47,31 @@ func (d domainServers) ConfirmsAbsence(raftTable string, domain []byte) bool {
 		return false
 	}
 	table, hasServer := d.session.findServerTable(raftTable)
-	if !hasServer || !table.isHealthy() || d.session.site.isLoginRefused(table) {
+	if !hasServer || table.config.IsEmptied || d.session.site.isLoginRefused(table) {
 		return false
 	}
-	reply, err := d.session.lookUpOnServer(d.ctx, table, d.deferLookup, domain)
+	reply, err := d.lookUp(table, domain)
 	return err == nil && reply.Status == wire.NoKey
+}
+
+// lookUp looks up a domain through the circuit breaker of its table. It may become a trial (trial.go): on a quiet relay, smtpd(8) has
+// cached the class of the address, so no other lookup would notice that the server is back.
+func (d domainServers) lookUp(table serverTable, domain []byte) (wire.Reply, error) {
+	route, trial := table.server.breaker.Admit(table.config.Table)
+	switch route {
+	case breaker.ToServer:
+		return d.session.lookUpOnServer(d.ctx, table, d.deferLookup, domain)
+	case breaker.AsTrial:
+		query := Query{
+			session:   d.session,
+			request:   Request{Request: d.deferLookup},
+			table:     table,
+			forwarded: table.appendLookup(nil, d.deferLookup, domain),
+		}
+		return query.runTrial(trial)
+	default:
+		return wire.Reply{}, errServerFails
+	}
 }
 
 // findServerTable returns the SQL or LDAP table for which a raft table answers in an outage, if there is one that this client may use.

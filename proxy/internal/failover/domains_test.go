@@ -3,6 +3,7 @@ package failover
 import (
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"postraft/dict/stale"
 	"postraft/proxy/internal/nonblock"
@@ -51,6 +52,26 @@ func TestDomainServers_HasRecentFallbackMiss(t *testing.T) {
 		synctest.Sleep(stale.NewDomainTime)
 		if servers.HasRecentFallbackMiss("boxes") {
 			t.Error("the miss is never forgotten")
+		}
+	})
+}
+
+// TestDomainServers_NoticesRecovery ensures that the defer lookup finds a server working again, although no other lookup has tried it.
+func TestDomainServers_NoticesRecovery(t *testing.T) {
+	withRelay(t, func(r *testRelay) {
+		const absentKey = "nobody@a.test"
+		servers := r.domainServers(nonblock.MayWait)
+		r.database.isFailing.Store(true)
+		r.want("boxes", absentKey, FromStandIn)
+		if servers.ConfirmsAbsence("boxes", []byte(absentKey)) {
+			t.Error("a server that is down confirms an absence")
+		}
+
+		synctest.Wait()
+		r.database.isFailing.Store(false)
+		synctest.Sleep(2 * time.Second)
+		if !servers.ConfirmsAbsence("boxes", []byte(absentKey)) {
+			t.Error("the server is not tried again")
 		}
 	})
 }
