@@ -18,7 +18,6 @@ package stale
 // 	is certainly in no list                                                 not found
 
 import (
-	"bytes"
 	"slices"
 	"time"
 
@@ -40,6 +39,17 @@ type Domains struct {
 	// RaftPatterns are the items of those lists that refer to a replicated table, and can therefore be outdated. The JSON is stored, so
 	// its name must not change.
 	RaftPatterns []DomainPattern `json:"served,omitempty"`
+}
+
+// Patterns returns a pointer to each pattern, in an order that survives storage.
+func (d *Domains) Patterns() []*DomainPattern {
+	var patterns []*DomainPattern
+	for _, list := range append(slices.Clone(d.Lists), d.RaftPatterns) {
+		for i := range list {
+			patterns = append(patterns, &list[i])
+		}
+	}
+	return patterns
 }
 
 // A DomainHistory knows how current the lists of domains on a relay are. Its methods must not block.
@@ -100,14 +110,12 @@ func (d *Domains) contains(domain []byte, tables Tables) bool {
 // isAbsentOnServer reports whether the database server confirms that the pattern does not match a domain. If the pattern matches
 // subdomains, the server must also lack each parent domain: a.example.org, then example.org, then org.
 func (p DomainPattern) isAbsentOnServer(domain []byte, servers DomainServers) bool {
-	for servers.ConfirmsAbsence(p.RaftTable, domain) {
-		_, parent, hasParent := bytes.Cut(domain, []byte("."))
-		if !p.Subdomains || !hasParent {
-			return true
+	for key := domain; len(key) > 0; key = p.parentKey(key) {
+		if !servers.ConfirmsAbsence(p.RaftTable, key) {
+			return false
 		}
-		domain = parent
 	}
-	return false
+	return len(domain) > 0
 }
 
 // withoutNewDomains presents the raft tables as they were before they gained their new domains.

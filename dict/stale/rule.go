@@ -176,10 +176,14 @@ type DomainList []DomainPattern
 
 // A DomainPattern matches either some names, or the keys of a raft table.
 type DomainPattern struct {
-	Names      []string `json:"names,omitempty"` // folded and sorted
-	RaftTable  string   `json:"raft_table,omitempty"`
-	Negated    bool     `json:"negated,omitempty"`    // a match excludes the domain from the list, as with "!example.com"
-	Subdomains bool     `json:"subdomains,omitempty"` // the pattern also matches the subdomains of its domains
+	Names     []string `json:"names,omitempty"` // folded and sorted
+	RaftTable string   `json:"raft_table,omitempty"`
+	Negated   bool     `json:"negated,omitempty"` // a match excludes the domain from the list, as with "!example.com"
+
+	// At most one of these is set. With Subdomains, example.org also matches a.example.org. With DotSubdomains, .example.org does.
+	// The standby copy stores DotSubdomains apart from the rule, and only for the defer lookup.
+	Subdomains    bool `json:"subdomains,omitempty"`
+	DotSubdomains bool `json:"-"`
 }
 
 func (l DomainList) contains(domain []byte, tables Tables) bool {
@@ -192,14 +196,30 @@ func (l DomainList) contains(domain []byte, tables Tables) bool {
 }
 
 func (p DomainPattern) matches(domain []byte, tables Tables) bool {
-	for !p.matchesExactly(domain, tables) {
-		_, parent, hasParent := bytes.Cut(domain, []byte("."))
-		if !p.Subdomains || !hasParent {
-			return false
+	for key := domain; len(key) > 0; key = p.parentKey(key) {
+		if p.matchesExactly(key, tables) {
+			return true
 		}
-		domain = parent
 	}
-	return true
+	return false
+}
+
+// parentKey returns the key that Postfix tries after a miss for key, or nil if there is none (match_hostname in match_ops.c):
+//
+//	Subdomains      a.example.org   example.org    org
+//	DotSubdomains   a.example.org   .example.org   .org
+func (p DomainPattern) parentKey(key []byte) []byte {
+	dot := bytes.IndexByte(key[1:], '.') + 1 // A leading dot does not count.
+	switch {
+	case dot == 0:
+		return nil
+	case p.Subdomains:
+		return key[dot+1:]
+	case p.DotSubdomains:
+		return key[dot:]
+	default:
+		return nil
+	}
 }
 
 func (p DomainPattern) matchesExactly(domain []byte, tables Tables) bool {

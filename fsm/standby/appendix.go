@@ -3,8 +3,8 @@ package standby
 // After a downgrade, the front end of the previous release must be able to read the standby copy. It refuses a JSON value with fields that
 // it does not know, but it ignores whatever follows the values that it knows. So new settings are appended as another value:
 //
-//	in the base           the head, the whole rules, the serverSettings, the domainSettings
-//	in a journal record   the Settings, the serverSettings, the domainSettings
+//	in the base           the head, the whole rules, the serverSettings, the domainSettings, the subdomainSettings
+//	in a journal record   the Settings, the serverSettings, the domainSettings, the subdomainSettings
 //
 // What follows the head is called the appendix. A stored copy may end after any of these values.
 
@@ -33,6 +33,34 @@ type domainSettings struct {
 	NewDomains stale.NewDomains          `json:"new_domains,omitempty"`
 }
 
+// subdomainSettings is the stored form of stale.DomainPattern.DotSubdomains.
+type subdomainSettings struct {
+	Dotted map[string][]int `json:"dotted,omitempty"` // for each rule, the positions in stale.Domains.Patterns at which it is set
+}
+
+func subdomainSettingsOf(domainsByDir map[string]*stale.Domains) subdomainSettings {
+	dotted := map[string][]int{}
+	for dir, domains := range domainsByDir {
+		for i, pattern := range domains.Patterns() {
+			if pattern.DotSubdomains {
+				dotted[dir] = append(dotted[dir], i)
+			}
+		}
+	}
+	return subdomainSettings{Dotted: dotted}
+}
+
+func (s subdomainSettings) applyTo(domainsByDir map[string]*stale.Domains) {
+	for dir, domains := range domainsByDir {
+		if domains == nil {
+			continue
+		}
+		for i, pattern := range domains.Patterns() {
+			pattern.DotSubdomains = slices.Contains(s.Dotted[dir], i)
+		}
+	}
+}
+
 // encodeAppended returns the values that follow the rules.
 func (s *Settings) encodeAppended() []byte {
 	servers := serverSettings{Originals: s.Originals, DeletedDomains: s.DeletedDomains}
@@ -42,7 +70,7 @@ func (s *Settings) encodeAppended() []byte {
 			domains.Domains[dir] = rule.Domains
 		}
 	}
-	return slices.Concat(wire.JSON(servers), wire.JSON(domains))
+	return slices.Concat(wire.JSON(servers), wire.JSON(domains), wire.JSON(subdomainSettingsOf(domains.Domains)))
 }
 
 // decodeAppended reads the values that follow the rules, as far as they are stored.
@@ -58,6 +86,11 @@ func (s *Settings) decodeAppended(in *json.Decoder) error {
 	if err := in.Decode(&domains); err != nil && !errors.Is(err, io.EOF) {
 		return err
 	}
+	var subdomains subdomainSettings
+	if err := in.Decode(&subdomains); err != nil && !errors.Is(err, io.EOF) {
+		return err
+	}
+	subdomains.applyTo(domains.Domains)
 	s.NewDomains = domains.NewDomains
 	for dir, rule := range s.Rules {
 		if rule != nil {

@@ -80,6 +80,10 @@ func TestWriter_DomainSettings(t *testing.T) {
 	for _, settings := range []standby.Settings{
 		{Rules: rules},
 		{Rules: rules, NewDomains: added},
+		{Rules: map[string]*stale.Rule{"/etc/postfix": {Domains: &stale.Domains{
+			Lists:        []stale.DomainList{{{RaftTable: "patterns"}, {RaftTable: "domains", DotSubdomains: true}}},
+			RaftPatterns: []stale.DomainPattern{{RaftTable: "patterns"}, {RaftTable: "domains", DotSubdomains: true}},
+		}}}},
 		{Rules: map[string]*stale.Rule{"/etc/postfix": {Domains: &stale.Domains{}}}},
 	} {
 		if err := writer.Write(&standby.Copy{Settings: settings, State: state.New(1, 1, map[string]*table.Table{})}); err != nil {

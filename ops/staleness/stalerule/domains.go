@@ -26,6 +26,18 @@ type element struct {
 	stale.DomainPattern
 	table string // see DomainSource
 	err   error  // why the domains that it matches are not known
+
+	isPattern bool // Postfix takes the table, or the unionmap around it, for one of patterns
+}
+
+// hasParentStyle reports whether example.org, and not .example.org, matches the subdomains in a parameter (match_parent_style.c).
+func (p *planner) hasParentStyle(parameter string) bool {
+	for _, pattern := range maincf.ParseMatchList(p.Config.Master().Rewrite().Value("parent_domain_matches_subdomains")) {
+		if strings.EqualFold(pattern.Text, parameter) {
+			return !pattern.IsNegated
+		}
+	}
+	return false
 }
 
 // aliasDomains returns the virtual alias domains. It records a gap in s if some of them are not known.
@@ -101,6 +113,7 @@ func (p *planner) readPattern(pattern maincf.ListPattern, depth int) []element {
 		for _, table := range unionMembers(word) {
 			member := p.readTable(table)
 			member.table = table
+			member.isPattern = p.isPattern(word)
 			elements = append(elements, member)
 		}
 		return elements

@@ -79,10 +79,12 @@ func (p *planner) describeClass(recipients string) (Class, error) {
 	if err != nil {
 		return class, errors.New("give all rewrite services in master.cf the same " + class.Domains)
 	}
-	matchesParents := class.Domains == "relay_domains" &&
-		slices.Contains(dict.Words(p.Config.Value("parent_domain_matches_subdomains")), class.Domains)
+	hasParentStyle := p.hasParentStyle(class.Domains)
 	for _, element := range elements {
-		element.Subdomains = matchesParents
+		if class.Domains == "relay_domains" && !element.isPattern { // No other class, and no pattern table, is searched for parents.
+			element.Subdomains = hasParentStyle
+			element.DotSubdomains = !hasParentStyle
+		}
 		class.Lists = append(class.Lists, DomainSource{DomainPattern: element.DomainPattern, Table: element.table, IsUnknown: element.err != nil})
 		if element.err != nil {
 			err = fmt.Errorf("use only domains, readable files and raft tables in %s", class.Domains)
