@@ -28,8 +28,8 @@ import (
 // DeferAction is the access(5) action with which the defer lookup answers if the relay may have missed a domain.
 const DeferAction = "DEFER_IF_REJECT This server may not know the domain yet, please try again later"
 
-// NewDomainTime is how long a domain counts as new. An smtpd(8) process remembers the class of an address until it exits, which with
-// Postfix's defaults takes up to max_use times max_idle, or nearly three hours.
+// NewDomainTime is how long a domain counts as new, unless the agent restarts smtpd(8). Such a process remembers the class of an address
+// until it exits, which with Postfix's defaults takes up to max_use times max_idle, or nearly three hours.
 const NewDomainTime = 3 * time.Hour
 
 // Domains describes the domains for which a Postfix instance accepts mail. The zero value describes an instance without any.
@@ -57,7 +57,8 @@ type DomainHistory interface {
 	// IsStale reports whether a raft table may lack recent changes.
 	IsStale(raftTable string) bool
 
-	// IsNew reports whether a raft table has gained a domain within NewDomainTime. The domain is case-folded, and the table has it now.
+	// IsNew reports whether a raft table has gained a domain since the oldest smtpd(8) may have started. The domain is case-folded, and
+	// the table has it now.
 	IsNew(raftTable string, domain []byte) bool
 }
 

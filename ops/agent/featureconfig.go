@@ -14,6 +14,7 @@ import (
 	"postraft/ops/source/database"
 	"postraft/ops/source/filestate"
 	"postraft/ops/staleness"
+	"postraft/ops/staleness/smtpdrestart"
 	"postraft/ops/standbycopy"
 	"postraft/ops/watchedfiles"
 )
@@ -58,6 +59,18 @@ func newStalenessGuard(core *agent, databases *database.Manager, migrations *ado
 		IsLoginRefused:  databases.Fallbacks().IsAnyLoginRefused,
 		Policy:          func() staleness.Policy { return staleness.Policy(core.reloadable().StaleRecipients) },
 		PreviousRun:     standbycopy.PreviousRun(core.fixed.Node.DataDir),
+	})
+}
+
+// newRestarter returns what restarts smtpd(8) when a list of domains changes. It needs the node.
+func newRestarter(core *agent, guard *staleness.Guard, mirrors *mirror.Set) *smtpdrestart.Restarter {
+	return smtpdrestart.New(smtpdrestart.Config{
+		Relay:          guard,
+		Files:          &mirror.StampFiles{},
+		Postfix:        &core.postfix,
+		Warnings:       core.warnings,
+		AwaitIndex:     core.node.FSM().WaitIndex,
+		FailingMirrors: mirrors.FailingTables,
 	})
 }
 

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"time"
 
+	"postraft/fsm"
 	"postraft/ops/agent/config"
 	"postraft/ops/api"
 	"postraft/ops/bans"
@@ -37,6 +38,7 @@ func (f *features) jobs() []func(context.Context) {
 		f.databases.Run,
 		f.mirrors.Run,
 		f.staleness.Run,
+		f.restarts.Load().Run,
 		f.caches.Run,
 		f.commitBans,
 		f.checkMigrations,
@@ -47,6 +49,15 @@ func (f *features) jobs() []func(context.Context) {
 		f.standby.Run,
 		f.connections.Run,
 	}
+}
+
+// awaitLocalFiles waits until the mirrors and the restart stamp have the changes up to a log index, and returns how many do not.
+func (f *features) awaitLocalFiles(ctx context.Context, applied *fsm.State, index uint64) (behind int) {
+	behind = f.mirrors.Await(ctx, applied, index)
+	if restarts := f.restarts.Load(); restarts != nil && !restarts.Await(ctx, index) {
+		behind++
+	}
+	return behind
 }
 
 // commitBans writes the queued bans to the cluster, with an operator's rights, until ctx ends.

@@ -13,6 +13,7 @@ package agent
 import (
 	"context"
 	"path/filepath"
+	"sync/atomic"
 
 	"postraft/cluster"
 	"postraft/ops/adopt/adopted"
@@ -26,6 +27,7 @@ import (
 	"postraft/ops/service"
 	"postraft/ops/source/database"
 	"postraft/ops/staleness"
+	"postraft/ops/staleness/smtpdrestart"
 	"postraft/ops/standbycopy"
 	"postraft/ops/tables"
 	"postraft/ops/watchedfiles"
@@ -50,6 +52,9 @@ type features struct {
 	forms      *once.Ledger     // recognizes a form of the console that was sent twice
 	migrations *adopted.Monitor // compares this relay with what "postraft adopt" has set up
 
+	// restarts makes smtpd(8) restart when a list of domains changes. attachNode sets it, and the node may ask for it before.
+	restarts atomic.Pointer[smtpdrestart.Restarter]
+
 	// newService sets this.
 	relayHandler cluster.Handler // answers the questions of other relays
 
@@ -69,7 +74,7 @@ func (f *features) extendNode(nodeConfig *cluster.Config) {
 	nodeConfig.Handlers[cluster.TopicSources] = f.core.onceOpen(func() cluster.Handler { return f.databases.Coordinator().Answer })
 	nodeConfig.Handlers[cluster.TopicCaches] = f.core.onceOpen(func() cluster.Handler { return f.caches.Answer })
 	nodeConfig.Handlers[cluster.TopicForms] = f.core.onceOpen(func() cluster.Handler { return f.forms.Answer })
-	nodeConfig.AwaitMirrors = f.mirrors.Await
+	nodeConfig.AwaitMirrors = f.awaitLocalFiles
 
 	// This is only the list for the start. f.watchedFiles replaces it after each reload.
 	nodeConfig.WatchedFiles = f.core.reloadable().ForWatchedFiles().OfNode(nodeConfig.Name)
@@ -79,6 +84,7 @@ func (f *features) attachNode() {
 	f.migrations = openMigrationMonitor(f.core, f.databases)
 	f.staleness = newStalenessGuard(f.core, f.databases, f.migrations)
 	f.mirrors.Attach(f.core.node, f.core.board, f.staleness)
+	f.restarts.Store(newRestarter(f.core, f.staleness, f.mirrors))
 	useOf := func(ctx context.Context, table string) tables.TableUse {
 		return service.UseOf(f.core.relays.Usage(ctx), table)
 	}
@@ -106,6 +112,7 @@ func (f *features) newService(serviceConfig service.Config) server.Config {
 	serviceConfig.WatchedFiles = f.databases.Syncer().WatchedFiles
 	serviceConfig.IsFileMissingOrRefused = f.databases.Syncer().IsFileMissingOrRefused
 	serviceConfig.StaleTable = f.staleness.Of
+	serviceConfig.RestartsSMTPServers = f.staleness.RestartsSMTPServers
 	serviceConfig.Configuration = configuration{current: core.current, reloadCh: core.reloadCh, unusableSources: f.databases.UnusableSources}
 	serverConfig, reviewer := newServiceWithRoutes(serviceConfig, requestParts{
 		relays:        core.relays,

@@ -129,7 +129,8 @@ func describeRule(r *request, records []fsm.TableRecord) string {
 // delaysOf says whether smtpd(8) may keep rejecting what the first entries of a change have made valid.
 func delaysOf(r *request, records []fsm.TableRecord) []string {
 	for _, record := range records[:min(len(records), previewSize)] {
-		if record.Old == nil && record.New != nil && mailaddr.IsDomain(string(record.Key)) && r.listsDomains(record.Table) {
+		addsDomain := record.Old == nil && record.New != nil && mailaddr.IsDomain(string(record.Key)) && r.listsDomains(record.Table)
+		if addsDomain && !r.Session.RestartsSMTPServers(record.Table) {
 			return []string{"A running SMTP server that has rejected an address of this domain may keep doing so until it exits or Postfix is reloaded."}
 		}
 		changes := slices.Values([]fsm.Change{record.Change})

@@ -133,7 +133,7 @@ func (s *Set) find(definition Definition) *Mirror {
 	return s.running[definition]
 }
 
-// Await waits until the mirrors have the changes up to a log index, and returns how many do not. It is cluster.Config.AwaitMirrors.
+// Await waits until the mirrors have the changes up to a log index, and returns how many do not.
 func (s *Set) Await(ctx context.Context, applied *fsm.State, index uint64) (behind int) {
 	for _, definition := range s.settings.Load().Mirrors {
 		m := s.find(definition)
@@ -161,6 +161,17 @@ func (s *Set) States() []api.MirrorState {
 		states = append(states, state)
 	}
 	return states
+}
+
+// FailingTables returns the raft tables with a mirror that the agent cannot write.
+func (s *Set) FailingTables() []string {
+	var tables []string
+	for _, definition := range s.settings.Load().Mirrors {
+		if m := s.find(definition); m != nil && m.State().Error != "" {
+			tables = append(tables, definition.Table)
+		}
+	}
+	return tables
 }
 
 // Warnings returns a warning if the operator should reload Postfix, because a mirror has changed.

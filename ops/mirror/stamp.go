@@ -29,9 +29,13 @@ import (
 
 // stampSuffixes returns the suffixes, such as ".db", of the files that the stamp has on disk.
 func (m *Mirror) stampSuffixes() []string {
+	return suffixesOfStamp(stamp.Path(m.Target.Map))
+}
+
+func suffixesOfStamp(path string) []string {
 	var suffixes []string
 	for _, suffix := range stamp.FileSuffixes() {
-		if _, err := os.Stat(stamp.Path(m.Target.Map) + suffix); err == nil {
+		if _, err := os.Stat(path + suffix); err == nil {
 			suffixes = append(suffixes, suffix)
 		}
 	}

@@ -1,8 +1,8 @@
 package service
 
 // smtpd(8) asks trivial-rewrite(8) for the address class of a recipient, and caches the answer until it exits. A process that has
-// refused to relay for an address therefore keeps refusing it after its domain was added. That typically hits the postmaster who
-// has tested the address just before the change.
+// refused to relay for an address therefore keeps refusing it after its domain was added, unless the relay has the restart
+// stamp. That typically hits the postmaster who has tested the address just before the change.
 
 import (
 	"bytes"
@@ -22,8 +22,10 @@ func (s *Session) CachedRejectionWarnings(ctx context.Context, table string, cha
 		return nil
 	}
 	uses := s.service.config.Relays.Usage(ctx).Uses(table)
-	if warnings := newDomainWarnings(table, uses, changes); warnings != nil {
-		return warnings
+	if !s.RestartsSMTPServers(table) {
+		if warnings := newDomainWarnings(table, uses, changes); warnings != nil {
+			return warnings
+		}
 	}
 	isRelocated := catalog.HasRole(uses, catalog.Relocated)
 	if !isRelocated && !catalog.HasRole(uses, catalog.Transport) {
@@ -42,6 +44,13 @@ func (s *Session) CachedRejectionWarnings(ctx context.Context, table string, cha
 		}
 	}
 	return nil
+}
+
+// RestartsSMTPServers reports whether a new domain in a table works at once, because the agent restarts smtpd(8). Only this host is
+// examined.
+func (s *Session) RestartsSMTPServers(table string) bool {
+	restarts := s.service.config.RestartsSMTPServers
+	return restarts != nil && restarts(table)
 }
 
 // cachedRejectionsOf is CachedRejectionWarnings for a whole plan. Nobody would read the warning of a background job.

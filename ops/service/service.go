@@ -94,6 +94,9 @@ type Config struct {
 	// StaleTable reports whether a table may lack recent changes. With nil, none counts as stale.
 	StaleTable func(table string) (state api.StaleTable, isStale bool)
 
+	// RestartsSMTPServers reports whether smtpd(8) on this host restarts when a table gains a domain. With nil, it never does.
+	RestartsSMTPServers func(table string) bool
+
 	// WatchedFiles returns the files that any node imports into tables. With nil, those in the leader's last report count.
 	WatchedFiles func() []cluster.WatchedFile
 

@@ -6,6 +6,7 @@ import (
 	"postraft/ops/api"
 	"postraft/ops/opstest"
 	"postraft/ops/staleness"
+	"postraft/ops/staleness/newdomains"
 )
 
 // noServers is the stale.DomainServers of a relay without a database.
@@ -76,4 +77,29 @@ func TestGuard_NewDomainsAfterRestart(t *testing.T) {
 	r.expectDeferLookup(t, "a@before.test", true)
 	r.expectDeferLookup(t, "a@meanwhile.test", true)
 	r.expectDeferLookup(t, "a@relay.test", false)
+}
+
+// TestGuard_NewDomainsAfterSMTPRestart ensures that a domain stops being new when smtpd(8) has restarted with it, also for the standby.
+func TestGuard_NewDomainsAfterSMTPRestart(t *testing.T) {
+	t.Parallel()
+	r := startRelay(t, siteConfig(t), staleness.Defer)
+	opstest.Import(t, r.Node, "domains", opstest.Pairs("relay.test", "OK"))
+	r.guard.UpdateNewDomains(r.FSM().State())
+	opstest.Import(t, r.Node, "domains", opstest.Pairs("new.test", "OK", "relay.test", "OK"))
+	table, _ := r.FSM().State().Table("domains")
+
+	r.guard.SetRestartedWith(newdomains.Lists{"domains": {Table: table}})
+	if saved := r.guard.UpdateNewDomains(r.FSM().State()); len(saved) > 0 {
+		t.Errorf("the standby gets %v", saved)
+	}
+	r.expectDeferLookup(t, "a@new.test", false)
+
+	opstest.Import(t, r.Node, "domains", opstest.Pairs("later.test", "OK", "new.test", "OK", "relay.test", "OK"))
+	r.expectDeferLookup(t, "a@later.test", true)
+	if saved := r.guard.UpdateNewDomains(r.FSM().State()); !saved.Has("domains", []byte("later.test")) {
+		t.Errorf("the standby gets %v", saved)
+	}
+
+	r.guard.SetRestartedWith(nil)
+	r.expectDeferLookup(t, "a@new.test", true)
 }

@@ -97,6 +97,7 @@ type Guard struct {
 	prepareCh chan prepareRequest
 
 	newDomains atomic.Pointer[newdomains.Tracker] // nil until UpdateNewDomains has begun to track them
+	restarted  atomic.Pointer[newdomains.Lists]   // see SetRestartedWith
 }
 
 // New returns a Guard, which has no rules until Run is called.
@@ -106,6 +107,7 @@ func New(config Config) *Guard {
 	}
 	g := &Guard{config: config, prepareCh: make(chan prepareRequest, maxPrepareRequests)}
 	g.plans.Store(&plans{policy: config.Policy()})
+	g.SetRestartedWith(nil)
 	return g
 }
 

@@ -1,7 +1,8 @@
 package staleness
 
-// A domain counts as new for some hours after it was added to a table such as relay_domains, and a restart of the agent must not change
-// that. A newdomains.Tracker finds the new domains by comparing successive versions of the tables. This file starts it and feeds it.
+// Unless the agent can restart smtpd(8) (restarts.go), a domain counts as new for some hours after it was added to a table such as
+// relay_domains. A restart of the agent must not change that. A newdomains.Tracker finds the new domains by comparing successive versions of
+// the tables. This file starts it and feeds it.
 //
 // After a restart, the node replays its Raft log, so its tables pass through old versions again. A tracker would mistake the domains that
 // reappear for new ones. It is therefore created only after the replay, and begins with the tables as they were when the agent stopped.
@@ -27,8 +28,11 @@ func (p PreviousRun) mayBeNew(state *fsm.State, raftTable string, domain []byte)
 	return hasChanged || p.NewDomains.Has(raftTable, domain)
 }
 
-// isNewDomain reports whether a table has recently gained a domain. It does not block.
+// isNewDomain reports whether a table has gained a domain since the oldest smtpd(8) may have started. It does not block.
 func (g *Guard) isNewDomain(raftTable string, domain []byte) bool {
+	if wasLacking, isKnown := g.restartedWith().Lacks(raftTable, domain); isKnown {
+		return wasLacking
+	}
 	tracker := g.newDomains.Load()
 	if tracker == nil {
 		return g.config.PreviousRun.mayBeNew(g.currentState(), raftTable, domain)
@@ -56,11 +60,8 @@ func (g *Guard) UpdateNewDomains(state *fsm.State) stale.NewDomains {
 		g.newDomains.Store(tracker)
 	}
 
-	current := plans.domainTables(func(name string) *fsm.Table {
-		table, _ := state.Table(name)
-		return table
-	})
-	return tracker.Update(current)
+	current := plans.domainTablesIn(state)
+	return withoutRestarted(tracker.Update(current), g.restartedWith(), current)
 }
 
 // hasReplayed reports whether the node has applied its log up to lastIndex, or has nothing more to apply. The latter matters if the
@@ -73,13 +74,20 @@ func (g *Guard) hasReplayed(state *fsm.State, lastIndex uint64) bool {
 	return !mayLagLeader
 }
 
+// domainTablesIn is domainTables for the versions in a state.
+func (p *plans) domainTablesIn(state *fsm.State) newdomains.Lists {
+	return p.domainTables(func(name string) *fsm.Table {
+		table, _ := state.Table(name)
+		return table
+	})
+}
+
 // domainTables returns, by name, each raft table in which some Postfix instance looks up domains. content returns the version to use, or
 // nil if there is none.
-func (p *plans) domainTables(content func(name string) *fsm.Table) map[string]newdomains.Version {
-	versions := map[string]newdomains.Version{}
+func (p *plans) domainTables(content func(name string) *fsm.Table) newdomains.Lists {
+	versions := newdomains.Lists{}
 	for _, instance := range p.byDir {
-		for _, pattern := range instance.Rule.Domains.RaftPatterns {
-			name := pattern.RaftTable
+		for _, name := range instance.DomainLists {
 			version := newdomains.Version{Table: content(name)}
 			// A copy of an SQL or LDAP table is stored in an encoded form, and the tracker needs its description to read it.
 			if description, isCopy := p.fallbacks.StoredIn(name); isCopy {

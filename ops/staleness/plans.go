@@ -14,6 +14,7 @@ import (
 	"postraft/dict/fallback"
 	"postraft/dict/stale"
 	"postraft/ops/relays/mta"
+	"postraft/ops/staleness/smtpdrestart"
 	"postraft/ops/staleness/stalerule"
 )
 
@@ -48,6 +49,9 @@ type plans struct {
 	byDir    map[string]*stalerule.Plan // by configuration directory; with the policy Reject, their rules are empty; nil at first
 	selected string                     // the directory for which OwnSockets stands
 	clients  []string                   // the instances that look up tables, whether or not they have a plan
+
+	stamps            []smtpdrestart.Stamp
+	lacksRestartStamp bool // an instance that has its domains in raft tables cannot be restarted
 
 	// A plan is derived again only when one of these changes.
 	setups        map[string]mta.Setup // by directory
@@ -196,6 +200,7 @@ func (g *Guard) refresh(ctx context.Context, clients []string) {
 		}
 		next.setups[dir] = instance.Setup
 		next.byDir[dir] = next.reuseOrDerive(instance, previous)
+		next.addRestartStamps(instance.Config)
 		instance.Close()
 	}
 	g.plans.Store(next)

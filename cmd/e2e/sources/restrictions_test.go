@@ -120,6 +120,17 @@ func (s *policySite) wantNoBounce(when, recipient string, plain map[attempt]stri
 	}
 }
 
+// wantLikeOldDomain ensures that new.test gets the replies that relay.test has got from plain Postfix.
+func (s *policySite) wantLikeOldDomain(when string, plain map[attempt]string) {
+	s.t.Helper()
+	for tried, reply := range s.replies("ann@new.test") {
+		tried.recipient = "ann@relay.test"
+		if want := strings.ReplaceAll(plain[tried], "ann@relay.test", "ann@new.test"); reply != want {
+			s.t.Errorf("%s, %+v with%s:\ngot  %s\nwant %s", when, tried, s.services[tried.service], reply, want)
+		}
+	}
+}
+
 // TestAdopt_Restrictions ensures that a migration leaves the policy of a healthy site as it is, and that a relay which may have missed a
 // domain neither rejects its mail nor relays more than before.
 func TestAdopt_Restrictions(t *testing.T) {
@@ -151,11 +162,11 @@ func checkRestrictions(s *policySite) {
 	}
 
 	// The smtpd(8) processes have just learned that this domain is foreign.
-	s.Agent.Must("", "put", "domains", "new.test", "OK")
-	s.wantNoBounce("with a new domain", "ann@new.test", plain)
-	for recipient, want := range map[string]string{"ann%far.test@new.test": "450 4.7.1", "ann%far.test@relay.test": "554 5.7.1"} {
-		if out, _ := s.Agent.Command("", "route", recipient, "--service", s.SMTP); !strings.Contains(out, want) {
-			s.t.Errorf("route %s lacks %s:\n%s", recipient, want, out)
+	s.Agent.Must("", "put", "domains", "new.test", "OK", "--wait-all")
+	s.wantLikeOldDomain("with a new domain", plain)
+	for _, recipient := range []string{"ann%far.test@new.test", "ann%far.test@relay.test"} {
+		if out, _ := s.Agent.Command("", "route", recipient, "--service", s.SMTP); !strings.Contains(out, "554 5.7.1") {
+			s.t.Errorf("route %s lacks 554 5.7.1:\n%s", recipient, out)
 		}
 	}
 	s.wantReplies("beside a new domain", s.replies(known...), plain)

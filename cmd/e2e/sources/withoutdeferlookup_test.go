@@ -28,7 +28,7 @@ func startRelayWithDomains(t *testing.T, agentArgs ...string) *mailRelay {
 func TestAdopt_RejectsStaleRecipients(t *testing.T) {
 	t.Parallel()
 	r := startRelayWithDomains(t, "--stale-recipients", "reject")
-	if out := r.Adopt(); strings.Contains(out, "postraft.defer") {
+	if out := r.Adopt(); strings.Contains(out, "raft:postraft.defer") {
 		t.Errorf("adopt advises the defer lookup:\n%s", out)
 	}
 }

@@ -73,7 +73,7 @@ func processName(pid string) string {
 }
 
 func processStart(pid string) (time.Time, error) {
-	const startField = 21 // counted from 0; the name of a queue manager has no space
+	const startField = 21 // counted from 0; the name of a Postfix daemon has no space
 	stat, err := os.ReadFile("/proc/" + pid + "/stat")
 	if err != nil {
 		return time.Time{}, err

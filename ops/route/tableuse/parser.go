@@ -13,6 +13,7 @@ import (
 	"postraft/dict"
 	"postraft/dict/maincf"
 	"postraft/ops/postfix/catalog"
+	"postraft/ops/postfix/stamp"
 	"postraft/ops/route/restriction"
 )
 
@@ -100,8 +101,13 @@ func (p Parser) syntaxOf(parameter string) syntax {
 	return unknownSyntax
 }
 
-// Tables returns the tables in the value of a parameter, in order.
+// Tables returns the tables in the value of a parameter, in order. It omits the restart stamp, which Postfix never searches, and can do
+// without.
 func (p Parser) Tables(parameter, value string) []Table {
+	if parameter == stamp.RestartClass {
+		return nil
+	}
+
 	// Each table gets a copy of use, which says where the table stands and whether Postfix writes to it.
 	use := catalog.Use{Parameter: parameter, Write: catalog.Named(parameter).IsCache()}
 	switch p.syntaxOf(parameter) {

@@ -1,8 +1,9 @@
 // Package newdomains remembers which domains have recently been added to the raft tables in parameters such as relay_domains.
 //
 // An smtpd(8) process that has found a domain to be foreign does not look it up again. With a local file, Postfix restarts the process
-// when the file changes. Nothing does so for a raft table, so the process would keep rejecting the mail for a domain that has just been
-// added. The defer lookup (package stale) makes that rejection temporary while the domain is new.
+// when the file changes. For a raft table, the restart stamp does that (package smtpdrestart). Without a working stamp, the process would
+// keep rejecting the mail for a domain that has just been added. The defer lookup (package stale) makes that rejection temporary while the
+// domain is new.
 //
 // A Tracker compares each version of a table with the one before. It begins with the first version that has entries, so a first import
 // and a join make no domain new.

@@ -32,6 +32,16 @@ func (v Version) lacks(domain []byte) bool {
 	return err == nil && !found
 }
 
+// has reports whether the table finds a domain. If the lookup fails, the table neither has nor lacks it.
+func (v Version) has(domain []byte) bool {
+	if v.Copy != nil {
+		answer, err := v.Copy.Lookup(v, domain)
+		return err == nil && answer.Found
+	}
+	_, found, err := v.Lookup("", domain)
+	return err == nil && found
+}
+
 // addedDomains returns the domains that after has and before lacks. isComplete is false if there are more than limit, or if the table
 // consists of patterns, whose domains cannot be enumerated.
 func addedDomains(before, after Version, limit int) (domains []string, isComplete bool) {

@@ -15,6 +15,16 @@ import (
 	"postraft/dict/stale"
 )
 
+// describeDomains derives Rule.Domains and DomainLists from the address classes.
+func (plan *Plan) describeDomains() {
+	plan.Rule.Domains = domainsOf(plan.Classes)
+	var tables []string
+	for _, pattern := range plan.Rule.Domains.RaftPatterns {
+		tables = append(tables, pattern.RaftTable)
+	}
+	plan.DomainLists = union(tables, nil)
+}
+
 // domainsOf returns the domains of some address classes.
 func domainsOf(classes []Class) *stale.Domains {
 	domains := &stale.Domains{}

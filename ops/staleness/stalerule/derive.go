@@ -50,6 +50,9 @@ type Plan struct {
 	// RecipientTables has the raft tables whose entries can concern a recipient. A list of banned clients is not among them.
 	RecipientTables []string
 
+	// DomainLists has the raft tables in which the instance looks up domains. Unlike Rule.Domains, it survives WithoutDeferrals.
+	DomainLists []string
+
 	// Covered has the raft tables that the instance uses. The rule can judge a miss only in these.
 	Covered map[string]bool
 
@@ -124,7 +127,7 @@ func Derive(instance Instance) *Plan {
 	}
 	p.addAccessLists()
 	p.addClasses()
-	p.plan.Rule.Domains = domainsOf(p.plan.Classes)
+	p.plan.describeDomains()
 	addValidatingTables(&p.plan.Rule, p.uses)
 	return &p.plan
 }

@@ -48,7 +48,7 @@ func (plan *Plan) AddFallbacks(instance Instance, fallbacks fallback.Copies) {
 			class.Lists[i].Copy = fallbacks[dict.TrimProxy(list.Table)].Table
 		}
 	}
-	plan.Rule.Domains = domainsOf(plan.Classes)
+	plan.describeDomains()
 	rule.Domains = nil // The defer lookup uses the same domains during an outage.
 
 	for _, gap := range outagePlan.Gaps {
@@ -94,7 +94,7 @@ func (plan *Plan) importAliasDomains(outagePlan *Plan) {
 
 // WithoutDeferrals returns the plan of an instance that rejects unknown recipients even while its tables are stale.
 func (plan *Plan) WithoutDeferrals() *Plan {
-	bare := &Plan{LookedUp: plan.LookedUp, Covered: plan.Covered}
+	bare := &Plan{LookedUp: plan.LookedUp, DomainLists: plan.DomainLists, Covered: plan.Covered}
 	bare.Rule.Domains = &stale.Domains{}
 	bare.Rule.RecipientTables = plan.Rule.RecipientTables
 	bare.Rule.DomainTables = plan.Rule.DomainTables

@@ -25,13 +25,17 @@ import (
 // mirrorTimeout limits the wait for the agent to write a new mirror.
 const mirrorTimeout = 2 * time.Minute
 
-// prepareMirrorDir gives the agent the directory for a plan's mirrors. An existing one changes its owner only if it is empty or the
-// default, because any other may be a directory of the operator such as /etc/postfix.
+// prepareMirrorDir gives the agent the directory for a plan's mirrors.
 func (r *Relay) prepareMirrorDir(ctx context.Context, p *plan.Plan) error {
-	dir := p.MirrorDir
-	if dir == "" || !slices.ContainsFunc(p.Tables, func(t *plan.Table) bool { return t.Mirror != "" }) {
+	if p.MirrorDir == "" || !slices.ContainsFunc(p.Tables, func(t *plan.Table) bool { return t.Mirror != "" }) {
 		return nil
 	}
+	return r.giveDirToAgent(ctx, p.MirrorDir)
+}
+
+// giveDirToAgent lets the agent write to a directory. An existing one changes its owner only if it is empty or the default for mirrors,
+// because any other may be a directory of the operator such as /etc/postfix.
+func (r *Relay) giveDirToAgent(ctx context.Context, dir string) error {
 	agentUser, err := r.Host.Agent.User()
 	if err != nil {
 		return err

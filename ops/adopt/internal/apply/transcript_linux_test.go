@@ -107,7 +107,7 @@ func (tr *transcript) readFiles() map[string]string {
 	return files
 }
 
-// describeChanges lists the files that differ, with their changed lines. It leaves out the lines of backups.
+// describeChanges lists the files that differ, with their changed lines. It leaves out the content of backups and databases.
 func describeChanges(before, after map[string]string) []string {
 	all := maps.Clone(after)
 	maps.Copy(all, before)
@@ -120,6 +120,8 @@ func describeChanges(before, after map[string]string) []string {
 			lines = append(lines, "    delete "+name)
 		case !existed && isBackup(name):
 			lines = append(lines, "    save "+name)
+		case !existed && strings.Contains(newText, "\x00"):
+			lines = append(lines, "    build "+name)
 		case !existed || newText != oldText:
 			lines = append(lines, "    write "+name)
 			lines = append(lines, changedLines(oldText, newText)...)

@@ -118,6 +118,7 @@ func ForRevert(host *observe.Host, options Options) *Baseline {
 	b.undoDerivedValues()
 	b.undoDeferrals()
 	b.removeDeferLookups()
+	b.removeRestartStamp()
 	current := b.CurrentConfiguration(host.Agent.Status.Aliases)
 	if current.IsMigrated(b.Record) {
 		b.undoDrifts(b.findDrifts(current))

@@ -6,12 +6,14 @@ package baseline
 //   - Older releases replaced reject_unauth_destination with defer_unauth_destination, and listed that in Record.Deferrals.
 //   - This release inserts the defer lookup (package stale): check_recipient_access proxy:raft:postraft.defer.
 //
-// This file undoes whichever of those changes should not stay.
+// This file undoes whichever of those changes should not stay. For a revert, it also removes the class of the restart stamp.
 
 import (
 	"regexp"
+	"slices"
 
 	"postraft/dict"
+	"postraft/ops/postfix/stamp"
 )
 
 // deferLookup matches both forms of the defer lookup, with the separator after it:
@@ -59,6 +61,18 @@ func (b *Baseline) removeDeferLookups() {
 		without := deferLookup.ReplaceAllString(parameter.Raw, "")
 		if without != parameter.Raw {
 			b.Settings.Set(parameter, without)
+		}
+	}
+}
+
+// removeRestartStamp removes the restriction class that names the restart stamp, whoever has written it. The site's own classes stay.
+func (b *Baseline) removeRestartStamp() {
+	for _, parameter := range slices.Clone(b.Settings.Parameters) {
+		switch {
+		case parameter.Name == stamp.RestartClass:
+			b.Settings.Remove(parameter)
+		case stamp.HasRestartClass(parameter.Raw): // smtpd_restriction_classes, or a parameter to which it refers
+			b.Settings.Set(parameter, stamp.WithoutRestartClass(parameter.Raw))
 		}
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"maps"
 	"slices"
 
+	"postraft/dict"
 	"postraft/ops/adopt/internal/observe"
 	"postraft/ops/adopt/internal/plan"
 	"postraft/ops/adopt/migration"
@@ -49,6 +50,9 @@ type Change struct {
 
 	// Watches are the files that the agent must get the right to read, unless it has that.
 	Watches []api.AdoptedFile
+
+	// RestartStamp must exist before Postfix is switched. It is zero if the relay needs none.
+	RestartStamp dict.Name
 }
 
 // AllEdits returns the edits that lead to the wanted configuration, in their order.
@@ -65,25 +69,30 @@ func newChange(observed *observe.Settings, wanted *plan.Wanted) *Change {
 		AddedSettings:   wanted.NewSettings,
 		RemovedSettings: wanted.ObsoleteSettings,
 		Watches:         wanted.Watches,
+		RestartStamp:    wanted.RestartStamp,
 	}
-	for _, edit := range c.Tables {
-		c.undo = append(c.undo, restoreParameter(observed, edit.Target))
-	}
+	c.undo = undoEdits(observed, c.Tables)
 	return c
 }
 
-// restoreParameter returns the edit that gives a parameter its observed value again. One that was not observed is a new override.
-func restoreParameter(observed *observe.Settings, name string) Edit {
-	if parameter := observed.ByName[name]; parameter != nil {
-		return setOrResetParameter(parameter, parameter.Raw)
+// undoEdits returns the edits that give the targets of some edits their observed values again. A new parameter is removed last, because
+// the others may depend on it until then.
+func undoEdits(observed *observe.Settings, edits []Edit) []Edit {
+	var restored, removed []Edit
+	for _, edit := range edits {
+		if parameter := observed.ByName[edit.Target]; parameter != nil {
+			restored = append(restored, setOrResetParameter(parameter, parameter.Raw))
+		} else {
+			removed = append(removed, removeParameter(observe.NewParameter(edit.Target, "")))
+		}
 	}
-	return removeOverride(observe.NewParameter(name, ""))
+	return slices.Concat(restored, removed)
 }
 
 // parameterEdits returns the edits that give all parameters their wanted values. Two rules decide their order:
 //
-//   - A daemon that refuses proxy: must have its override whenever main.cf has the raft table. So overrides are added before the
-//     values change, and removed afterwards.
+//   - A daemon that refuses proxy: must have its override whenever main.cf has the raft table. Likewise, a restriction class must
+//     be defined as long as it is listed. So new parameters are added before the values change, and removed afterwards.
 //   - proxy_read_maps must list a table as long as anything uses it. So such lists are edited last.
 func parameterEdits(observed *observe.Settings, wanted *plan.Wanted) []Edit {
 	var added, changed, removed, tableLists []Edit
@@ -96,7 +105,7 @@ func parameterEdits(observed *observe.Settings, wanted *plan.Wanted) []Edit {
 		value, isWanted := wanted.Values[parameter.String()]
 		switch {
 		case !isWanted:
-			removed = append(removed, removeOverride(parameter))
+			removed = append(removed, removeParameter(parameter))
 		case observe.IsSameList(value, parameter.Raw):
 			continue
 		case observe.OnlyListsTables(parameter.Name):

@@ -51,6 +51,19 @@ func writeMainCFLine(param, value string) Edit {
 	}
 }
 
+// removeParameter returns the edit that removes a parameter which has no default: an option -o, or a restriction class.
+func removeParameter(parameter *observe.Parameter) Edit {
+	if parameter.Service != "" {
+		return removeOverride(parameter)
+	}
+	return Edit{
+		postconf: []string{"-X", parameter.Name},
+		apply:    func(d *draft) { d.main.Unset(parameter.Name) },
+		Target:   parameter.Name,
+		IsGone:   true,
+	}
+}
+
 // removeOverride returns the edit that removes an option -o from its service.
 func removeOverride(parameter *observe.Parameter) Edit {
 	return Edit{

@@ -93,7 +93,7 @@ func (s *Steps) LimitMergesTo(confirmed *Steps) {
 func ByHand(ctx context.Context, p *plan.Plan, tables []*plan.Table, config StepsConfig) (*Steps, error) {
 	steps := newSteps()
 	wanted := p.WantedForManualEdits(tables)
-	if len(wanted.Replacements) > 0 || len(wanted.NewSettings) > 0 || wanted.AddsDeferLookup {
+	if len(wanted.Replacements) > 0 || len(wanted.NewSettings) > 0 || wanted.AddsDeferLookup || wanted.AddsRestartStamp {
 		var err error
 		steps, err = migrationSteps(ctx, p, wanted, config)
 		if err != nil {

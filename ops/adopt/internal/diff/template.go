@@ -11,6 +11,7 @@ import (
 	"postraft/ops/adopt/internal/observe"
 	"postraft/ops/api"
 	"postraft/ops/postfix/lagfilter"
+	"postraft/ops/postfix/stamp"
 )
 
 // Configuration management restores main.cf and master.cf from its templates at the next run. This file recognizes such files, and
@@ -128,9 +129,12 @@ func migratedParameters(base *baseline.Baseline, c *Change) []string {
 	return names
 }
 
-// dependsOnAgent reports whether a parameter names a raft table, a mirror or the filter for a lagging mirror. The record lacks the parameters
-// that were set by hand.
+// dependsOnAgent reports whether a parameter names a raft table, a mirror, the filter for a lagging mirror or the restart stamp. The record
+// lacks the parameters that were set by hand.
 func dependsOnAgent(base *baseline.Baseline, parameter *observe.Parameter) bool {
+	if parameter.Name == stamp.RestartClass || stamp.HasRestartClass(parameter.Raw) {
+		return true
+	}
 	namesMirror := slices.ContainsFunc(base.Mirrors, func(m api.MirrorState) bool { return strings.Contains(parameter.Raw, m.Target) })
 	return namesMirror || strings.Contains(parameter.Raw, observe.RaftPrefix) || strings.Contains(parameter.Raw, lagfilter.FileName)
 }

@@ -39,6 +39,9 @@ type Host struct {
 	// DeferLookupObstacle says why this host cannot answer the defer lookup, and what to do about that. It is empty if it can.
 	DeferLookupObstacle string
 
+	// HasMirrorDir is true if the agent's default directory for mirrors exists.
+	HasMirrorDir bool
+
 	// IsVirtualInUse is true if virtual(8) may get mail. That depends on the content of tables, so package apply sets it after ReadHost.
 	IsVirtualInUse bool
 }
@@ -84,6 +87,8 @@ func ReadHost(ctx context.Context, config HostConfig) (*Host, error) {
 		host.Agent.DataDir = cmp.Or(record.Agent.DataDir, host.Settings.Proxymap().Option("--data-dir"), config.DataDir, host.Agent.DataDir)
 	}
 	host.DeferLookupObstacle = findDeferLookupObstacle(ctx, host.Settings, host.Agent)
+	_, err = os.Stat(host.Agent.MirrorDir())
+	host.HasMirrorDir = err == nil
 	host.HasLostRecord = len(host.Files[host.RecordPath()]) == 0 && host.AgentHasSeenMigration()
 	return host, nil
 }

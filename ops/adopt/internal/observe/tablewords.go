@@ -6,6 +6,7 @@ import (
 
 	"postraft/dict"
 	"postraft/dict/maincf"
+	"postraft/ops/postfix/stamp"
 )
 
 // A migration must replace the name of a table in the value that spells it out, and nowhere else. This file finds the words that name
@@ -32,8 +33,12 @@ func (s *Settings) Expand(text string) (expanded string, ok bool) {
 	return expansion.Text, true
 }
 
-// TableWords returns the words in the value of a parameter that name tables, and that can be replaced.
+// TableWords returns the words in the value of a parameter that name tables, and that can be replaced. The restart stamp is no table of
+// the site.
 func (s *Settings) TableWords(parameter *Parameter) []*maincf.TableWord {
+	if parameter.Name == stamp.RestartClass {
+		return nil
+	}
 	return s.tableWordsGiven(parameter, s.NameParts)
 }
 

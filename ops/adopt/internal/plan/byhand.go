@@ -19,7 +19,7 @@ import (
 // them, and the commands do not wait for it.
 
 // WantedForManualEdits returns the configuration that those commands produce. It has proxy:raft:NAME in place of the given tables, except
-// where a program requires a mirror, and it has the defer lookup (deferlookup.go). Everything else stays as it is.
+// where a program requires a mirror, and it has the defer lookup and the restart stamp. Everything else stays as it is.
 func (p *Plan) WantedForManualEdits(tables []*Table) *Wanted {
 	// The commands edit the files as they are (p.Observed). Starting from the baseline would undo a part of earlier migrations, because it
 	// omits the options in master.cf and the "proxy:" prefixes that those have added.
@@ -41,6 +41,9 @@ func (p *Plan) WantedForManualEdits(tables []*Table) *Wanted {
 		b.adviseOfLaggingSources(tables)
 	}
 	values := b.addDeferLookups(p.Observed.Settings, b.renames.EditedValues())
+	if p.Observed.HasMirrorDir { // The agent builds the stamp there as soon as main.cf names it.
+		values = b.addRestartStamp(p.Observed.Settings, values)
+	}
 	b.wanted.Values = allValuesAfterEdits(p.Observed.Settings, values)
 	return b.wanted
 }

@@ -35,7 +35,7 @@ func insertDeferLookups(settings *observe.Settings, edits parameterEdits) (allEd
 				break
 			}
 			list := valueAfterEdits(parameter, allEdits)
-			allEdits[parameter] = withDeferLookup(parameter, list)
+			allEdits[parameter] = prependToList(parameter, restriction.DeferLookup, list)
 			changed = append(changed, parameter.String())
 		}
 	}
@@ -55,17 +55,17 @@ func firstListWithoutLookup(view smtpdView, edits parameterEdits) *observe.Param
 	return nil
 }
 
-// withDeferLookup returns the unexpanded list of a parameter with the defer lookup at its head.
-func withDeferLookup(parameter *observe.Parameter, list string) string {
+// prependToList returns the unexpanded list of a parameter with some words at its head.
+func prependToList(parameter *observe.Parameter, head, list string) string {
 	isInMasterCF := parameter.Service != ""
 	hasBlanks := strings.ContainsAny(list, " \t")
 	hasCommas := strings.Contains(list, ",")
 	switch {
 	case isInMasterCF && !hasBlanks: // An option -o can have white space only within braces.
-		return observe.WithCommas(restriction.DeferLookup) + "," + list
+		return observe.WithCommas(head) + "," + list
 	case hasBlanks && !hasCommas:
-		return restriction.DeferLookup + " " + list
+		return head + " " + list
 	default:
-		return restriction.DeferLookup + ", " + list
+		return head + ", " + list
 	}
 }

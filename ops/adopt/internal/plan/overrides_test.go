@@ -7,6 +7,7 @@ import (
 
 	"postraft/ops/adopt/internal/adopttest"
 	"postraft/ops/postfix/lagfilter"
+	"postraft/ops/postfix/stamp"
 )
 
 // TestWanted_Mirrors ensures that exactly the programs that need a mirror get one, and that a stamp is added only to a list.
@@ -105,7 +106,8 @@ func wantedWithMirrors(t *testing.T, postfix *adopttest.Postfix) map[string]stri
 	shorten := strings.NewReplacer(p.ReloadStampOf(shared), "STAMP", shared.Mirror, "MIRROR")
 	changed := map[string]string{}
 	for name, value := range p.Wanted(p.Shared()).Values {
-		if value != host.Settings.Parameter(name).Raw {
+		isForRestartStamp := name == stamp.RestartClass || name == stamp.ClassesParameter // See restartstamp_test.go.
+		if value != host.Settings.Parameter(name).Raw && !isForRestartStamp {
 			changed[name] = shorten.Replace(value)
 		}
 	}

@@ -33,6 +33,9 @@ type Wanted struct {
 
 	AddsDeferLookup bool // a list of restrictions gains the defer lookup
 
+	RestartStamp     dict.Name // zero if the relay needs none
+	AddsRestartStamp bool      // main.cf or master.cf changes for it
+
 	Reasons  []string // explain the changes of main.cf that replace no table, and what becomes of later edits
 	Notes    []string
 	Advice   []string // those of the Notes on which the operator should act
@@ -53,7 +56,7 @@ type FrontEnd struct {
 }
 
 // A builder collects the Wanted of a migration to raft tables. Its steps add to wanted and to renames, and do not read each other's
-// results, except for addDeferLookups and addOverrides.
+// results, except for addDeferLookups, addRestartStamp and addOverrides.
 type builder struct {
 	plan     *Plan
 	wanted   *Wanted
@@ -94,6 +97,7 @@ func (p *Plan) Wanted(tables []*Table) *Wanted {
 
 	// These steps work on the values with the new names, so they come last.
 	values := b.addDeferLookups(p.Settings, b.renames.EditedValues())
+	values = b.addRestartStamp(p.Settings, values)
 	b.addOverrides(values)
 	b.wanted.Values = allValuesAfterEdits(p.Settings, values)
 	for _, replacement := range b.wanted.Replacements {

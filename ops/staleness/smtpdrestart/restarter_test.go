@@ -1,0 +1,250 @@
+package smtpdrestart_test
+
+import (
+	"context"
+	"io/fs"
+	"log/slog"
+	"slices"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"postraft/dict"
+	"postraft/dict/stale"
+	"postraft/fsm"
+	"postraft/fsm/packed"
+	"postraft/ops/host/task"
+	"postraft/ops/staleness/newdomains"
+	"postraft/ops/staleness/smtpdrestart"
+)
+
+// A fakeHost plays the relay, the files and Postfix for a running Restarter.
+type fakeHost struct {
+	t         *testing.T
+	restarter *smtpdrestart.Restarter
+
+	mu             sync.Mutex // guards the fields below
+	view           smtpdrestart.View
+	keys           []string
+	restartedWith  newdomains.Lists
+	replacements   int
+	isMissing      bool
+	isReadOnly     bool
+	isReverted     bool
+	hasOldServer   bool
+	failingMirrors []string
+}
+
+// withHost runs a test on a simulated clock, a minute after the agent has started with the domain a.test.
+func withHost(t *testing.T, test func(h *fakeHost)) {
+	synctest.Test(t, func(t *testing.T) {
+		h := &fakeHost{t: t}
+		h.view = smtpdrestart.View{Stamps: []smtpdrestart.Stamp{{ConfigDir: "/etc/postfix"}}, AreStampsComplete: true}
+		h.add("a.test")
+		h.restarter = smtpdrestart.New(smtpdrestart.Config{
+			Relay:          h,
+			Files:          h,
+			Postfix:        h,
+			Warnings:       &task.Warnings{Logger: slog.New(slog.DiscardHandler)},
+			AwaitIndex:     h.awaitIndex,
+			FailingMirrors: func() []string { return read(h, &h.failingMirrors) },
+		})
+		var running sync.WaitGroup
+		running.Go(func() { h.restarter.Run(t.Context()) })
+		t.Cleanup(running.Wait)
+		synctest.Sleep(time.Minute)
+		test(h)
+	})
+}
+
+func read[T any](h *fakeHost, field *T) T {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return *field
+}
+
+func write[T any](h *fakeHost, field *T, value T) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	*field = value
+}
+
+// add adds a key to the table "domains", and returns the index of that change.
+func (h *fakeHost) add(key string) uint64 {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.keys = append(h.keys, key)
+	slices.Sort(h.keys)
+	table, err := packed.Build(func(yield func(key, value []byte) bool) {
+		for _, key := range h.keys {
+			if !yield([]byte(key), []byte("OK")) {
+				return
+			}
+		}
+	})
+	if err != nil {
+		h.t.Fatal(err)
+	}
+	h.view.Index++
+	h.view.Lists = newdomains.Lists{"domains": {Table: fsm.DraftTable(table, dict.TypeHash, dict.Settings{})}}
+	return h.view.Index
+}
+
+func (h *fakeHost) awaitIndex(ctx context.Context, index uint64) error {
+	for ctx.Err() == nil && h.DomainView().Index < index {
+		time.Sleep(5 * time.Millisecond) // on the simulated clock
+	}
+	return ctx.Err()
+}
+
+func (h *fakeHost) DomainView() smtpdrestart.View {
+	return read(h, &h.view)
+}
+
+func (h *fakeHost) SetRestartedWith(lists newdomains.Lists) {
+	write(h, &h.restartedWith, lists)
+}
+
+func (h *fakeHost) Exists(context.Context, string, dict.Name) bool {
+	return !read(h, &h.isMissing)
+}
+
+func (h *fakeHost) Build(context.Context, string, dict.Name) error {
+	write(h, &h.isMissing, false)
+	return nil
+}
+
+func (h *fakeHost) Replace(dict.Name) error {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if h.isReadOnly {
+		return fs.ErrPermission
+	}
+	h.replacements++
+	return nil
+}
+
+func (h *fakeHost) NamesRestartStamp(context.Context, string, dict.Name) bool {
+	return !read(h, &h.isReverted)
+}
+
+func (h *fakeHost) MayHaveSMTPServerFrom(context.Context, string, time.Time) bool {
+	return read(h, &h.hasOldServer)
+}
+
+func (h *fakeHost) wantReplacements(when string, want int) {
+	h.t.Helper()
+	if got := read(h, &h.replacements); got != want {
+		h.t.Errorf("%s: %d replacements, want %d", when, got, want)
+	}
+}
+
+// wantRestartedWith checks whether the relay has been told that every smtpd(8) knows a domain.
+func (h *fakeHost) wantRestartedWith(when, domain string, want bool) {
+	h.t.Helper()
+	isLacking, isKnown := read(h, &h.restartedWith).Lacks("domains", []byte(domain))
+	if got := isKnown && !isLacking; got != want {
+		h.t.Errorf("%s: restarted with %s is %v, want %v", when, domain, got, want)
+	}
+}
+
+// addAndAwait adds a key, and returns how long --wait-all takes.
+func (h *fakeHost) addAndAwait(key string) time.Duration {
+	start := time.Now()
+	ctx, cancel := context.WithTimeout(h.t.Context(), time.Minute)
+	defer cancel()
+	if !h.restarter.Await(ctx, h.add(key)) {
+		h.t.Errorf("the wait for %s does not end", key)
+	}
+	return time.Since(start)
+}
+
+// TestRestarter_Changes ensures that a domain causes a restart at once, but at most once a second, and that an alias causes none.
+func TestRestarter_Changes(t *testing.T) {
+	withHost(t, func(h *fakeHost) {
+		h.wantReplacements("after the start", 1)
+		took := h.addAndAwait("ann@a.test") + h.addAndAwait("b.test")
+		if took > 10*time.Millisecond {
+			t.Errorf("an alias and a domain take %v", took)
+		}
+		h.wantReplacements("after an alias and a domain", 2)
+
+		h.add("c.test")
+		synctest.Sleep(900 * time.Millisecond)
+		h.wantReplacements("within a second", 2)
+		h.wantRestartedWith("within a second", "b.test", true)
+		h.wantRestartedWith("within a second", "c.test", false)
+
+		h.addAndAwait("bob@a.test")
+		h.wantReplacements("after the wait", 3)
+		h.wantRestartedWith("after the wait", "c.test", true)
+	})
+}
+
+// TestRestarter_Recovery ensures that a list causes one restart when it stops being stale.
+func TestRestarter_Recovery(t *testing.T) {
+	withHost(t, func(h *fakeHost) {
+		write(h, &h.view.StaleLists, []string{"domains"})
+		synctest.Sleep(time.Minute)
+		h.wantReplacements("while it is stale", 1)
+		write(h, &h.view.StaleLists, nil)
+		synctest.Sleep(time.Minute)
+		h.wantReplacements("afterwards", 2)
+	})
+}
+
+// TestRestarter_Obstacles ensures that no restart is claimed, or waited for, while some smtpd(8) would miss it.
+func TestRestarter_Obstacles(t *testing.T) {
+	for name, setObstacle := range map[string]func(h *fakeHost, isPresent bool){
+		"a read-only directory": func(h *fakeHost, isPresent bool) {
+			write(h, &h.isReadOnly, isPresent)
+		},
+		"a service without the stamp": func(h *fakeHost, isPresent bool) {
+			write(h, &h.view.AreStampsComplete, !isPresent)
+		},
+		"a process that has found no stamp": func(h *fakeHost, isPresent bool) {
+			write(h, &h.hasOldServer, isPresent)
+			write(h, &h.isMissing, isPresent)
+		},
+		"a failing mirror": func(h *fakeHost, isPresent bool) {
+			write(h, &h.failingMirrors, map[bool][]string{true: {"domains"}}[isPresent])
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withHost(t, func(h *fakeHost) {
+				setObstacle(h, true)
+				h.addAndAwait("b.test")
+				synctest.Sleep(time.Minute)
+				h.wantRestartedWith("with the obstacle", "b.test", false)
+				setObstacle(h, false)
+				synctest.Sleep(2 * time.Second)
+				h.wantRestartedWith("without it", "b.test", true)
+			})
+		})
+	}
+}
+
+// TestRestarter_HiddenProcesses ensures that a stamp which the agent had to build counts once any older process must have exited.
+func TestRestarter_HiddenProcesses(t *testing.T) {
+	withHost(t, func(h *fakeHost) {
+		write(h, &h.hasOldServer, true)
+		write(h, &h.isMissing, true)
+		h.addAndAwait("b.test")
+		h.wantRestartedWith("at first", "b.test", false)
+		synctest.Sleep(stale.NewDomainTime + time.Minute)
+		h.wantRestartedWith("later", "b.test", true)
+	})
+}
+
+// TestRestarter_Revert ensures that the agent does not bring back a stamp that a revert has deleted.
+func TestRestarter_Revert(t *testing.T) {
+	withHost(t, func(h *fakeHost) {
+		write(h, &h.isReverted, true)
+		write(h, &h.isMissing, true)
+		synctest.Sleep(time.Minute)
+		if !read(h, &h.isMissing) {
+			t.Error("the stamp is back")
+		}
+	})
+}
