@@ -25,6 +25,7 @@ type scenario struct {
 var scenarios = []scenario{
 	{"mail", "messages a second through smtpd(8) and cleanup(8), beside a minimal server, and lmdb with and without proxymap(8)", mail},
 	{"site", "messages of 20 kB a second after adopt --apply, with content checks, beside local files, proxy:mysql: and the last release", site},
+	{"domains", "messages a second while an alias or a domain is added each second, beside the last release", changingDomains},
 	{"sql", "messages a second and queries for each, with seven SQL tables on a near and on a far server, beside plain Postfix", sqlSite},
 	{"postfixadmin", "the same for a postfixadmin site after a default migration, with and without no_confirmation", postfixadminSite},
 	{"fallback", "messages a second with fallback copies of seven SQL tables, beside proxy:mysql:", fallbackCopies},
