@@ -1,7 +1,7 @@
 package apply
 
-// An smtpd(8) process that starts without the restart stamp (package stamp) is never restarted by it. So a migration builds the stamp before
-// main.cf names it, and a revert deletes it after the last such process has exited.
+// An smtpd(8) process that starts without the restart stamp (package stamp) is never restarted by it. So the stamp is built before
+// main.cf names it, and is deleted only after main.cf has ceased to.
 //
 // Postfix works without the stamp, so a failure here is only a note for the operator.
 
@@ -11,7 +11,6 @@ import (
 	"path/filepath"
 
 	"postraft/dict"
-	"postraft/ops/adopt/internal/plan"
 	"postraft/ops/host/fsutil"
 	"postraft/ops/postfix/dbfile"
 	"postraft/ops/postfix/stamp"
@@ -36,9 +35,9 @@ func (r *Relay) buildRestartStamp(ctx context.Context, name dict.Name) error {
 	return r.buildStamp(ctx, r.Host.Settings.Dir(), name.String())
 }
 
-// deleteRestartStamp deletes the files of the stamp that a revert has removed from main.cf.
-func deleteRestartStamp(revert *plan.Revert) (notes []string) {
-	for _, path := range revert.RestartStampPaths() {
+// deleteRestartStamps deletes the files of the stamps that main.cf no longer names.
+func deleteRestartStamps(paths []string) (notes []string) {
+	for _, path := range paths {
 		for _, suffix := range stamp.FileSuffixes() {
 			if err := fsutil.Remove(path + suffix); err != nil {
 				notes = append(notes, fmt.Sprintf("the restart stamp is no longer in use, but could not be deleted: %v", err))

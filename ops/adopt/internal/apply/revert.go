@@ -59,7 +59,7 @@ func (r *Relay) Revert(ctx context.Context, p *plan.Revert, steps *diff.Steps) (
 
 	// 2. Delete what nothing uses any more. Postfix already works without postraft, so a failure is only a note.
 	outcome.addNotes(r.deleteMirrors(ctx, obsoleteMirrors)...)
-	outcome.addNotes(deleteRestartStamp(p)...)
+	outcome.addNotes(deleteRestartStamps(change.ObsoleteRestartStamps)...)
 	outcome.noteIfUnverified()
 	outcome.addNotes(r.removeFallbacks(ctx, obsoleteFallbacks, p.Tables)...)
 	outcome.addNotes(r.databaseLimitNotes(ctx)...)

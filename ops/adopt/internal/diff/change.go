@@ -53,6 +53,9 @@ type Change struct {
 
 	// RestartStamp must exist before Postfix is switched. It is zero if the relay needs none.
 	RestartStamp dict.Name
+
+	// ObsoleteRestartStamps are to be deleted afterwards.
+	ObsoleteRestartStamps []string
 }
 
 // AllEdits returns the edits that lead to the wanted configuration, in their order.
@@ -70,6 +73,8 @@ func newChange(observed *observe.Settings, wanted *plan.Wanted) *Change {
 		RemovedSettings: wanted.ObsoleteSettings,
 		Watches:         wanted.Watches,
 		RestartStamp:    wanted.RestartStamp,
+
+		ObsoleteRestartStamps: wanted.ObsoleteRestartStamps,
 	}
 	c.undo = undoEdits(observed, c.Tables)
 	return c

@@ -53,6 +53,19 @@ func (b *builder) addRestartStamp(settings *observe.Settings, edits parameterEdi
 	return allEdits
 }
 
+// dropUnneededRestartStamp removes the stamp from the wanted values if postraft no longer serves a list of domains, as after --watch.
+func (b *builder) dropUnneededRestartStamp() {
+	name, isNamed := stamp.InRestartDefinition(b.plan.Settings.Value(stamp.RestartClass))
+	if !isNamed || b.servesDomains() {
+		return
+	}
+	b.wanted.ObsoleteRestartStamps = []string{name.Map}
+	delete(b.wanted.Values, stamp.RestartClass)
+	for parameter, value := range b.wanted.Values {
+		b.wanted.Values[parameter] = stamp.WithoutRestartClass(value)
+	}
+}
+
 // restartStampDir returns the directory for a new restart stamp. The stamp needs no setting, so a relay without mirrors gets it too.
 func (p *Plan) restartStampDir() string {
 	return cmp.Or(p.MirrorDir, p.Observed.Agent.MirrorDir())
@@ -80,9 +93,9 @@ func withRestartClass(parameter *observe.Parameter, classes string) string {
 	return prependToList(parameter, stamp.RestartClass, classes)
 }
 
-// RestartStampPaths returns the paths, without the suffix of their type, at which the instance may have had a restart stamp. The default
+// restartStampPaths returns the paths, without the suffix of their type, at which the instance may have had a restart stamp. The default
 // is among them, because an interrupted revert may have removed the stamp from main.cf already.
-func (r *Revert) RestartStampPaths() []string {
+func (r *Revert) restartStampPaths() []string {
 	settings := r.Observed.Settings
 	paths := []string{stamp.RestartPath(r.Observed.Agent.MirrorDir(), settings.InstanceSuffix())}
 	if name, isNamed := stamp.InRestartDefinition(settings.Value(stamp.RestartClass)); isNamed {

@@ -51,3 +51,12 @@ func TestWanted_RestartStampType(t *testing.T) {
 	host.Settings.Types = []string{"hash", "lmdb"}
 	adopttest.WantEqual(t, "with hash", mustWant(t, host).RestartStamp.String(), "hash:/own/x.stamp")
 }
+
+// TestWanted_RestartStampWithoutDomains ensures that a relay loses the stamp when postraft no longer serves its domains.
+func TestWanted_RestartStampWithoutDomains(t *testing.T) {
+	wanted := mustWant(t, migratedHost(t, "", stamp.ClassesParameter+" = postraft_restart, a",
+		stamp.RestartClass+" = check_client_access hash:/m/postraft.defer.stamp"))
+	adopttest.WantEqual(t, "the classes", wanted.Values[stamp.ClassesParameter], "a")
+	adopttest.WantEqual(t, "the definition", wanted.Values[stamp.RestartClass], "")
+	adopttest.WantList(t, "the obsolete stamps", wanted.ObsoleteRestartStamps, []string{"/m/postraft.defer.stamp"})
+}

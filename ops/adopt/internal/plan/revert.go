@@ -99,6 +99,7 @@ func (r *Revert) Wanted() *Wanted {
 		Record:   r.Record.Clone(),
 		Warnings: slices.Concat(r.exportWarnings(), r.frozenFileWarnings()),
 	}
+	wanted.ObsoleteRestartStamps = r.restartStampPaths()
 	wanted.Record.MarkReverted() // The agent then no longer expects Postfix to use raft tables.
 
 	r.addObsoleteSources(wanted)

@@ -36,6 +36,8 @@ type Wanted struct {
 	RestartStamp     dict.Name // zero if the relay needs none
 	AddsRestartStamp bool      // main.cf or master.cf changes for it
 
+	ObsoleteRestartStamps []string // their paths, without the suffix of their type
+
 	Reasons  []string // explain the changes of main.cf that replace no table, and what becomes of later edits
 	Notes    []string
 	Advice   []string // those of the Notes on which the operator should act
@@ -100,6 +102,7 @@ func (p *Plan) Wanted(tables []*Table) *Wanted {
 	values = b.addRestartStamp(p.Settings, values)
 	b.addOverrides(values)
 	b.wanted.Values = allValuesAfterEdits(p.Settings, values)
+	b.dropUnneededRestartStamp()
 	for _, replacement := range b.wanted.Replacements {
 		b.wanted.Record.AddReplacement(replacement)
 	}
