@@ -35,7 +35,8 @@ type site struct {
 	agents sync.Map                     // of *agent, by node name
 	starts map[*clustertest.Node]func() // how each agent was last started
 
-	hasOriginals bool // Postfix asks the server of each source first
+	hasOriginals   bool        // Postfix asks the server of each source first
+	dropsQuestions atomic.Bool // no node answers a question about sources
 
 	database *sourcetest.Database // see simulateDatabase
 	server   *sourcetest.Server   // db1
@@ -95,6 +96,9 @@ func (s *site) answer(ctx context.Context, name string, topic cluster.Topic, fro
 	}
 	if topic == cluster.TopicBoard {
 		return a.board.Answer(ctx, from, question)
+	}
+	if s.dropsQuestions.Load() {
+		return nil, cluster.ErrClosed
 	}
 	return a.coordinator.Answer(ctx, from, question)
 }

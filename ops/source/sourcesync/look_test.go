@@ -5,6 +5,7 @@ package sourcesync_test
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -266,6 +267,46 @@ func TestLook_RefusedLogin(t *testing.T) {
 		time.Sleep(2 * time.Minute)
 		if logins := s.server.TakeUsage().Logins; logins != 2 {
 			s.Errorf("there were %d logins", logins)
+		}
+	})
+}
+
+// countRefusedNodes returns the number of running nodes that tell the others of a refused login.
+func (s *site) countRefusedNodes() int {
+	s.Helper()
+	refused := 0
+	for _, running := range s.agents.Range {
+		answer, err := running.(*agent).coordinator.Answer(s.Context(), "", []byte("{}"))
+		if err != nil {
+			s.Fatal(err)
+		}
+		if strings.Contains(string(answer), "refused_look_login") {
+			refused++
+		}
+	}
+	return refused
+}
+
+// TestLook_RefusalOutlastsSkip ensures that a node keeps reporting its refusal while it skips its turns.
+func TestLook_RefusalOutlastsSkip(t *testing.T) {
+	simulateDatabase(t, 6, func(s *site) {
+		s.hasOriginals = true
+		s.define("aliases", "db1", aliasDump)
+		s.startAll()
+		s.awaitNoneStale()
+		time.Sleep(30 * time.Second)
+		running := s.loseQuorum()
+		time.Sleep(15 * time.Second)
+		s.server.Stop()
+		s.server.SetPassword("changed")
+		s.server.Start()
+
+		s.dropsQuestions.Store(true) // So each node tries the login.
+		time.Sleep(time.Minute)
+		s.dropsQuestions.Store(false)
+		time.Sleep(2 * time.Minute)
+		if refused := s.countRefusedNodes(); running < 3 || refused != running {
+			s.Fatalf("%d of %d nodes report their refusal, want all of at least 3", refused, running)
 		}
 	})
 }

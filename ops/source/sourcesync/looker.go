@@ -20,6 +20,7 @@ import (
 	"postraft/dict/base/wait"
 	"postraft/ops/api"
 	"postraft/ops/source"
+	"postraft/ops/source/internal/conn"
 	"postraft/proxy/copylag"
 )
 
@@ -157,7 +158,8 @@ func (t *lookedAtTable) sharesScheduleWith(other *lookedAtTable) bool {
 func (l *looker) lookAt(ctx context.Context, due []*lookedAtTable) {
 	members := max(len(l.site.Load().servers), 1)
 	result := lookResult{began: time.Now()}
-	if !l.isLoginRefusedToOthers(ctx, due[0].src) {
+	isSkipped := l.isLoginRefusedToOthers(ctx, due[0].src)
+	if !isSkipped {
 		result = l.look(ctx, due, members)
 	}
 	if ctx.Err() != nil {
@@ -168,6 +170,8 @@ func (l *looker) lookAt(ctx context.Context, due []*lookedAtTable) {
 	if errors.Is(result.round.Err, source.ErrLoginRefused) {
 		refusedLogin = loginHint(l.digestKey(), l.database.login)
 	}
+	// A skipped look says nothing about the login, so an earlier refusal stands for as long as the pool pauses.
+	keepsRefusal := isSkipped && time.Since(l.database.reader.Pool.LastRefusal()) < conn.RefusalPause
 	for _, table := range due {
 		name := table.src.table.Table
 		look, hasWorked := result.looks[name]
@@ -181,7 +185,9 @@ func (l *looker) lookAt(ctx context.Context, due []*lookedAtTable) {
 				table.failingSince = result.began
 			}
 		}
-		table.src.setRefusedLookLogin(refusedLogin)
+		if !keepsRefusal {
+			table.src.setRefusedLookLogin(refusedLogin)
+		}
 		table.nextLook = result.began.Add(time.Duration(members) * table.readersInterval(result))
 	}
 }

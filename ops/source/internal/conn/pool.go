@@ -22,8 +22,8 @@ const (
 	// reconnectInterval is the pause between two attempts to reach the hosts that are down.
 	reconnectInterval = 5 * time.Second
 
-	// refusalPause is how long a refused login is not repeated. Directories usually forget a failure within half an hour.
-	refusalPause = time.Hour
+	// RefusalPause is how long a refused login is not repeated. Directories usually forget a failure within half an hour.
+	RefusalPause = time.Hour
 
 	// hungPause is how long a host that has hung is avoided, although it may accept logins.
 	hungPause = time.Minute
@@ -209,7 +209,7 @@ func (p *Pool) recentRefusal(key loginAtHost) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	refused := p.refusals[key]
-	if time.Since(refused.at) >= refusalPause {
+	if time.Since(refused.at) >= RefusalPause {
 		return nil
 	}
 	return refused.err
