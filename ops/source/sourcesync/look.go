@@ -177,12 +177,13 @@ func (b *batch) hasDeliveredAny(t *tableSync, stored *fsm.Table, keys []string) 
 
 // isLocalHost reports whether the address of a server, such as inet:127.0.0.1:3306 or ldap://db1, leads to the node's own machine.
 func isLocalHost(address string) bool {
+	address = strings.ToLower(address)
 	if strings.HasPrefix(address, "ldapi:") || strings.HasPrefix(address, "unix:") {
 		return true
 	}
 	host := strings.TrimPrefix(address, "inet:")
 	if _, rest, isURL := strings.Cut(host, "://"); isURL {
-		host = strings.TrimSuffix(rest, "/")
+		host, _, _ = strings.Cut(rest, "/")
 	}
 	if withoutPort, _, err := net.SplitHostPort(host); err == nil {
 		host = withoutPort
