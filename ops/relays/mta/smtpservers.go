@@ -27,28 +27,40 @@ func (h *Host) NamesRestartStamp(ctx context.Context, dir string, stamp dict.Nam
 	return slices.Contains(stamps, stamp)
 }
 
-// MayHaveSMTPServerFrom reports whether the instance in dir may still have an smtpd(8) process that started before a time. That is
-// assumed if its processes are not visible.
-func (h *Host) MayHaveSMTPServerFrom(ctx context.Context, dir string, before time.Time) bool {
+// HasSMTPServerFrom reports whether the instance in dir still has an smtpd(8) process that started before a time. isKnown is false if its
+// processes are not visible.
+func (h *Host) HasSMTPServerFrom(ctx context.Context, dir string, before time.Time) (exists, isKnown bool) {
 	instance, err := h.LastGoodIn(ctx, dir)
 	if err != nil {
-		return true
+		return false, false
 	}
 	defer instance.Close()
 	pidFile := filepath.Join(instance.Config.Value("queue_directory"), "pid", "master.pid")
 	if fsutil.IsMissing(pidFile) {
-		return instance.mayBeInOtherContainer
+		return false, !instance.mayBeInOtherContainer
 	}
 	daemons, err := findDaemons(pidFile)
 	if err != nil {
-		return true
+		return false, false
 	}
-	return slices.ContainsFunc(daemons, func(pid string) bool {
-		name := processName(pid)
-		if name != "smtpd" && name != "" { // A process without a name is hidden, or has just exited.
-			return false
+	return includesSMTPServerFrom(daemons, before)
+}
+
+// includesSMTPServerFrom is HasSMTPServerFrom for a list of process IDs.
+func includesSMTPServerFrom(pids []string, before time.Time) (exists, isKnown bool) {
+	isKnown = true
+	for _, pid := range pids {
+		switch processName(pid) {
+		case "": // The process is hidden, or has just exited.
+			isKnown = false
+		case "smtpd":
+			started, err := processStart(pid)
+			if err != nil {
+				isKnown = false
+			} else if started.Before(before) {
+				return true, true
+			}
 		}
-		started, err := processStart(pid)
-		return err != nil || started.Before(before)
-	})
+	}
+	return false, isKnown
 }

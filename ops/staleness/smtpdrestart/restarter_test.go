@@ -33,6 +33,7 @@ type fakeHost struct {
 	isReadOnly     bool
 	isReverted     bool
 	hasOldServer   bool
+	hidesProcesses bool
 	failingMirrors []string
 }
 
@@ -129,8 +130,8 @@ func (h *fakeHost) NamesRestartStamp(context.Context, string, dict.Name) bool {
 	return !read(h, &h.isReverted)
 }
 
-func (h *fakeHost) MayHaveSMTPServerFrom(context.Context, string, time.Time) bool {
-	return read(h, &h.hasOldServer)
+func (h *fakeHost) HasSMTPServerFrom(context.Context, string, time.Time) (exists, isKnown bool) {
+	return read(h, &h.hasOldServer), !read(h, &h.hidesProcesses)
 }
 
 func (h *fakeHost) wantReplacements(when string, want int) {
@@ -228,12 +229,23 @@ func TestRestarter_Obstacles(t *testing.T) {
 // TestRestarter_HiddenProcesses ensures that a stamp which the agent had to build counts once any older process must have exited.
 func TestRestarter_HiddenProcesses(t *testing.T) {
 	withHost(t, func(h *fakeHost) {
-		write(h, &h.hasOldServer, true)
+		write(h, &h.hidesProcesses, true)
 		write(h, &h.isMissing, true)
 		h.addAndAwait("b.test")
 		h.wantRestartedWith("at first", "b.test", false)
 		synctest.Sleep(stale.NewDomainTime + time.Minute)
 		h.wantRestartedWith("later", "b.test", true)
+	})
+}
+
+// TestRestarter_VisibleProcess ensures that no time limit overrules an old smtpd(8) that is seen to run, as with a large max_use.
+func TestRestarter_VisibleProcess(t *testing.T) {
+	withHost(t, func(h *fakeHost) {
+		write(h, &h.hasOldServer, true)
+		write(h, &h.isMissing, true)
+		synctest.Sleep(stale.NewDomainTime + time.Minute)
+		h.addAndAwait("b.test")
+		h.wantRestartedWith("while it runs", "b.test", false)
 	})
 }
 

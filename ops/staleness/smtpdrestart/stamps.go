@@ -33,7 +33,7 @@ type Files interface {
 // Postfix looks at the Postfix instances of the host. *mta.Host implements it.
 type Postfix interface {
 	NamesRestartStamp(ctx context.Context, configDir string, stamp dict.Name) bool
-	MayHaveSMTPServerFrom(ctx context.Context, configDir string, before time.Time) bool
+	HasSMTPServerFrom(ctx context.Context, configDir string, before time.Time) (exists, isKnown bool)
 }
 
 // A stampWriter is for one goroutine.
@@ -73,15 +73,24 @@ func (w *stampWriter) replace(ctx context.Context, stamp Stamp) error {
 	return w.files.Replace(stamp.Name)
 }
 
-// areOpenEverywhere reports whether no smtpd(8) is left from a time when one of some stamps was missing. If the processes are not
-// visible, they are assumed to be gone after stale.NewDomainTime.
+// areOpenEverywhere reports whether no smtpd(8) is left from a time when one of some stamps was missing.
 func (w *stampWriter) areOpenEverywhere(ctx context.Context, stamps []Stamp) bool {
 	for _, stamp := range stamps {
 		builtAt, wasMissing := w.builtAt[stamp]
-		if wasMissing && stale.IsRecent(builtAt) && w.postfix.MayHaveSMTPServerFrom(ctx, stamp.ConfigDir, builtAt) {
+		if wasMissing && w.mayHaveOlderSMTPD(ctx, stamp.ConfigDir, builtAt) {
 			return false
 		}
 		delete(w.builtAt, stamp)
 	}
 	return true
+}
+
+// mayHaveOlderSMTPD reports whether an instance may still run an smtpd(8) that started before builtAt. If its processes are not visible,
+// as in another container, they are assumed to exit within stale.NewDomainTime.
+func (w *stampWriter) mayHaveOlderSMTPD(ctx context.Context, configDir string, builtAt time.Time) bool {
+	exists, isKnown := w.postfix.HasSMTPServerFrom(ctx, configDir, builtAt)
+	if !isKnown {
+		return stale.IsRecent(builtAt)
+	}
+	return exists
 }
