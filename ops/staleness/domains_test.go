@@ -88,7 +88,7 @@ func TestGuard_NewDomainsAfterSMTPRestart(t *testing.T) {
 	opstest.Import(t, r.Node, "domains", opstest.Pairs("new.test", "OK", "relay.test", "OK"))
 	table, _ := r.FSM().State().Table("domains")
 
-	r.guard.SetRestartedWith(newdomains.Lists{"domains": {Table: table}})
+	r.guard.SetListsKnownToSMTPD(newdomains.Lists{"domains": {Table: table}})
 	if saved := r.guard.UpdateNewDomains(r.FSM().State()); len(saved) > 0 {
 		t.Errorf("the standby gets %v", saved)
 	}
@@ -100,6 +100,6 @@ func TestGuard_NewDomainsAfterSMTPRestart(t *testing.T) {
 		t.Errorf("the standby gets %v", saved)
 	}
 
-	r.guard.SetRestartedWith(nil)
+	r.guard.SetListsKnownToSMTPD(nil)
 	r.expectDeferLookup(t, "a@new.test", true)
 }

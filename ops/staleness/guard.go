@@ -96,8 +96,8 @@ type Guard struct {
 	forecasts instanceCache[forecast.Forecast]
 	prepareCh chan prepareRequest
 
-	newDomains atomic.Pointer[newdomains.Tracker] // nil until UpdateNewDomains has begun to track them
-	restarted  atomic.Pointer[newdomains.Lists]   // see SetRestartedWith
+	newDomains   atomic.Pointer[newdomains.Tracker] // nil until UpdateNewDomains has begun to track them
+	knownToSMTPD atomic.Pointer[newdomains.Lists]   // never nil; see restarts.go
 }
 
 // New returns a Guard, which has no rules until Run is called.
@@ -107,7 +107,7 @@ func New(config Config) *Guard {
 	}
 	g := &Guard{config: config, prepareCh: make(chan prepareRequest, maxPrepareRequests)}
 	g.plans.Store(&plans{policy: config.Policy()})
-	g.SetRestartedWith(nil)
+	g.SetListsKnownToSMTPD(nil)
 	return g
 }
 

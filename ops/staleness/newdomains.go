@@ -30,7 +30,7 @@ func (p PreviousRun) mayBeNew(state *fsm.State, raftTable string, domain []byte)
 
 // isNewDomain reports whether a table has gained a domain since the oldest smtpd(8) may have started. It does not block.
 func (g *Guard) isNewDomain(raftTable string, domain []byte) bool {
-	if wasLacking, isKnown := g.restartedWith().Lacks(raftTable, domain); isKnown {
+	if wasLacking, isKnown := g.listsKnownToSMTPD().Lacks(raftTable, domain); isKnown {
 		return wasLacking
 	}
 	tracker := g.newDomains.Load()
@@ -61,7 +61,7 @@ func (g *Guard) UpdateNewDomains(state *fsm.State) stale.NewDomains {
 	}
 
 	current := plans.domainTablesIn(state)
-	return withoutRestarted(tracker.Update(current), g.restartedWith(), current)
+	return withoutKnownToSMTPD(tracker.Update(current), g.listsKnownToSMTPD(), current)
 }
 
 // hasReplayed reports whether the node has applied its log up to lastIndex, or has nothing more to apply. The latter matters if the

@@ -1,7 +1,16 @@
 package staleness
 
-// Package smtpdrestart restarts smtpd(8) when a list of domains changes. This file shows it the lists, and takes its results: a domain with
-// which every smtpd has started is no longer new, so the defer lookup leaves its mail alone.
+// A running smtpd(8) may reject mail for a domain that was added after it started. So the Guard defers such mail while the domain is new.
+// Package smtpdrestart shortens that time by restarting smtpd. This file gives it the lists of domains, and learns in return which version
+// of them is known to every smtpd:
+//
+//	             relay_domains   known to smtpd   new
+//	10:00:00.0   a               a
+//	10:00:00.3   a b             a                b
+//	10:00:01.0   a b             a b                    smtpd has been restarted
+//
+// Invariant: a list is absent from the lists known to smtpd unless its restarts work. Its domains then stay new for stale.NewDomainTime
+// (newdomains.go).
 
 import (
 	"slices"
@@ -12,14 +21,15 @@ import (
 	"postraft/ops/staleness/smtpdrestart"
 )
 
-// addRestartStamps adds the stamps of an instance, which must have its plan already.
+// addRestartStamps records the files through which the smtpd(8) processes of a Postfix instance can be restarted. The instance must be in
+// p.byDir already.
 func (p *plans) addRestartStamps(config *conf.Config) {
-	names, areComplete := config.RestartStamps()
+	names, coverAllServices := config.RestartStamps()
 	for _, name := range names {
 		p.stamps = append(p.stamps, smtpdrestart.Stamp{ConfigDir: config.Dir(), Name: name})
 	}
 	hasDomainLists := len(p.byDir[config.Dir()].DomainLists) > 0
-	if hasDomainLists && !areComplete {
+	if hasDomainLists && !coverAllServices {
 		p.lacksRestartStamp = true
 	}
 }
@@ -47,30 +57,32 @@ func (g *Guard) DomainView() smtpdrestart.View {
 	return view
 }
 
-// SetRestartedWith implements smtpdrestart.Relay.
-func (g *Guard) SetRestartedWith(lists newdomains.Lists) {
-	g.restarted.Store(&lists)
+// SetListsKnownToSMTPD implements smtpdrestart.Relay.
+func (g *Guard) SetListsKnownToSMTPD(lists newdomains.Lists) {
+	g.knownToSMTPD.Store(&lists)
 }
 
-func (g *Guard) restartedWith() newdomains.Lists {
-	return *g.restarted.Load()
+// listsKnownToSMTPD returns the lists of domains in the version that every smtpd(8) knows, or nil if there is no such version.
+func (g *Guard) listsKnownToSMTPD() newdomains.Lists {
+	return *g.knownToSMTPD.Load() // New has stored a value.
 }
 
 // RestartsSMTPServers reports whether smtpd(8) on this host restarts when a table gains a domain.
 func (g *Guard) RestartsSMTPServers(table string) bool {
-	_, isRestarted := g.restartedWith()[table]
-	return isRestarted
+	_, isKnown := g.listsKnownToSMTPD()[table]
+	return isKnown
 }
 
-// withoutRestarted returns those of the recently added domains with which smtpd(8) has not been restarted. current has the present tables.
-func withoutRestarted(added stale.NewDomains, restarted, current newdomains.Lists) stale.NewDomains {
-	remaining := stale.NewDomains{}
+// withoutKnownToSMTPD returns the recently added domains, without the tables of which smtpd(8) knows all current domains.
+func withoutKnownToSMTPD(added stale.NewDomains, knownToSMTPD, current newdomains.Lists) stale.NewDomains {
+	stillNew := stale.NewDomains{}
 	for table, domains := range added {
-		before := newdomains.Lists{table: restarted[table]}
-		now := newdomains.Lists{table: current[table]}
-		if restarted[table].Table == nil || !before.HasSameDomains(now) {
-			remaining[table] = domains
+		knownList := newdomains.Lists{table: knownToSMTPD[table]}
+		currentList := newdomains.Lists{table: current[table]}
+		knowsAllDomains := knownToSMTPD[table].Table != nil && knownList.HasSameDomains(currentList)
+		if !knowsAllDomains {
+			stillNew[table] = domains
 		}
 	}
-	return remaining
+	return stillNew
 }

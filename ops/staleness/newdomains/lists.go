@@ -7,7 +7,8 @@ package newdomains
 //	ann@example.org   ann@example.net    an alias
 //	postmaster        ann@example.net    an alias for a local name
 //
-// Invariant: in doubt, a change counts. A needless restart costs one process, while a missed one bounces mail.
+// Invariant: every change counts that does not have the form of an alias. A needless restart costs one process, while a missed one bounces
+// mail. A domain without a dot whose value is an address, such as "intranet ann@example.net", has that form, and causes no restart.
 
 import (
 	"bytes"

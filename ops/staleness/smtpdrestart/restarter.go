@@ -49,9 +49,9 @@ type View struct {
 type Relay interface {
 	DomainView() View
 
-	// SetRestartedWith says that each smtpd(8) has started with the domains of some lists, or will exit before its next client. nil says
-	// that this is not known.
-	SetRestartedWith(lists newdomains.Lists)
+	// SetListsKnownToSMTPD says that each smtpd(8) has started with the domains of some lists, or will exit before its next client.
+	// nil says that this is not known.
+	SetListsKnownToSMTPD(lists newdomains.Lists)
 }
 
 // Config is the configuration of a Restarter. All fields are required.
@@ -142,17 +142,17 @@ func (r *Restarter) publish(ctx context.Context, current state) {
 	if isThrottled || ctx.Err() != nil {
 		return
 	}
-	r.config.Relay.SetRestartedWith(r.listsInEffect(ctx, current))
+	r.config.Relay.SetListsKnownToSMTPD(r.listsKnownToSMTPD(ctx, current))
 	r.config.Warnings.Report(task.Failure{Effect: "smtpd(8) is not restarted when a list of domains changes"}, current.err)
 
 	previous := r.progress.Swap(&progress{index: current.seen.Index, outdatedCh: make(chan struct{})})
 	close(previous.outdatedCh)
 }
 
-// listsInEffect returns the lists whose domains every smtpd(8) knows, or nil.
-func (r *Restarter) listsInEffect(ctx context.Context, current state) newdomains.Lists {
+// listsKnownToSMTPD returns the lists whose domains every smtpd(8) knows, or nil.
+func (r *Restarter) listsKnownToSMTPD(ctx context.Context, current state) newdomains.Lists {
 	view := current.seen
-	if current.err != nil || len(view.Stamps) == 0 || !view.AreStampsComplete || !r.stamps.areOpenEverywhere(ctx, view.Stamps) {
+	if current.err != nil || len(view.Stamps) == 0 || !view.AreStampsComplete || !r.stamps.areOpenInEverySMTPD(ctx, view.Stamps) {
 		return nil
 	}
 	lists := maps.Clone(view.Lists)

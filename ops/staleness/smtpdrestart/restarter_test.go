@@ -27,7 +27,7 @@ type fakeHost struct {
 	mu             sync.Mutex // guards the fields below
 	view           smtpdrestart.View
 	keys           []string
-	restartedWith  newdomains.Lists
+	knownToSMTPD   newdomains.Lists
 	replacements   int
 	isMissing      bool
 	isReadOnly     bool
@@ -103,8 +103,8 @@ func (h *fakeHost) DomainView() smtpdrestart.View {
 	return read(h, &h.view)
 }
 
-func (h *fakeHost) SetRestartedWith(lists newdomains.Lists) {
-	write(h, &h.restartedWith, lists)
+func (h *fakeHost) SetListsKnownToSMTPD(lists newdomains.Lists) {
+	write(h, &h.knownToSMTPD, lists)
 }
 
 func (h *fakeHost) Exists(context.Context, string, dict.Name) bool {
@@ -141,10 +141,10 @@ func (h *fakeHost) wantReplacements(when string, want int) {
 	}
 }
 
-// wantRestartedWith checks whether the relay has been told that every smtpd(8) knows a domain.
-func (h *fakeHost) wantRestartedWith(when, domain string, want bool) {
+// wantKnownToSMTPD checks whether the relay has been told that every smtpd(8) knows a domain.
+func (h *fakeHost) wantKnownToSMTPD(when, domain string, want bool) {
 	h.t.Helper()
-	isLacking, isKnown := read(h, &h.restartedWith).Lacks("domains", []byte(domain))
+	isLacking, isKnown := read(h, &h.knownToSMTPD).Lacks("domains", []byte(domain))
 	if got := isKnown && !isLacking; got != want {
 		h.t.Errorf("%s: restarted with %s is %v, want %v", when, domain, got, want)
 	}
@@ -174,12 +174,12 @@ func TestRestarter_Changes(t *testing.T) {
 		h.add("c.test")
 		synctest.Sleep(900 * time.Millisecond)
 		h.wantReplacements("within a second", 2)
-		h.wantRestartedWith("within a second", "b.test", true)
-		h.wantRestartedWith("within a second", "c.test", false)
+		h.wantKnownToSMTPD("within a second", "b.test", true)
+		h.wantKnownToSMTPD("within a second", "c.test", false)
 
 		h.addAndAwait("bob@a.test")
 		h.wantReplacements("after the wait", 3)
-		h.wantRestartedWith("after the wait", "c.test", true)
+		h.wantKnownToSMTPD("after the wait", "c.test", true)
 	})
 }
 
@@ -217,10 +217,10 @@ func TestRestarter_Obstacles(t *testing.T) {
 				setObstacle(h, true)
 				h.addAndAwait("b.test")
 				synctest.Sleep(time.Minute)
-				h.wantRestartedWith("with the obstacle", "b.test", false)
+				h.wantKnownToSMTPD("with the obstacle", "b.test", false)
 				setObstacle(h, false)
 				synctest.Sleep(2 * time.Second)
-				h.wantRestartedWith("without it", "b.test", true)
+				h.wantKnownToSMTPD("without it", "b.test", true)
 			})
 		})
 	}
@@ -232,9 +232,9 @@ func TestRestarter_HiddenProcesses(t *testing.T) {
 		write(h, &h.hidesProcesses, true)
 		write(h, &h.isMissing, true)
 		h.addAndAwait("b.test")
-		h.wantRestartedWith("at first", "b.test", false)
+		h.wantKnownToSMTPD("at first", "b.test", false)
 		synctest.Sleep(stale.NewDomainTime + time.Minute)
-		h.wantRestartedWith("later", "b.test", true)
+		h.wantKnownToSMTPD("later", "b.test", true)
 	})
 }
 
@@ -245,7 +245,7 @@ func TestRestarter_VisibleProcess(t *testing.T) {
 		write(h, &h.isMissing, true)
 		synctest.Sleep(stale.NewDomainTime + time.Minute)
 		h.addAndAwait("b.test")
-		h.wantRestartedWith("while it runs", "b.test", false)
+		h.wantKnownToSMTPD("while it runs", "b.test", false)
 	})
 }
 

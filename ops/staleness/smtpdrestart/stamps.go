@@ -1,10 +1,17 @@
 package smtpdrestart
 
-// A stamp restarts only the processes that have it open. "postraft adopt" builds it before Postfix names it, so that is usually all of them.
-// But somebody may delete the file, or change its type in main.cf. The agent then builds it again, and an smtpd(8) that has started in
-// between runs without it.
+// A stamp is a dummy database file that smtpd(8) opens when it starts, but never searches. smtpd exits before its next client if one of
+// its database files has been replaced, so replacing the stamp restarts it. This file replaces the stamps.
 //
-// Invariant: a stamp that the agent had to build counts only when all older smtpd processes have exited.
+// That works only for a process that has the stamp open. If somebody deletes the file, or changes its type in main.cf, the agent builds it
+// again, but cannot restart an smtpd that has started in between:
+//
+//	10:00:00   the stamp is deleted
+//	10:00:01   an smtpd starts, without the stamp
+//	10:00:02   the agent builds the stamp           areOpenInEverySMTPD is false
+//	10:05:00   that smtpd exits by itself           areOpenInEverySMTPD is true
+//
+// Invariant: after the agent has built a stamp, it relies on the stamp only when all older smtpd processes have exited.
 
 import (
 	"context"
@@ -17,10 +24,10 @@ import (
 	"postraft/dict/stale"
 )
 
-// A Stamp is a restart stamp, as one Postfix instance names it.
+// A Stamp identifies the stamp of one Postfix instance.
 type Stamp struct {
-	ConfigDir string
-	Name      dict.Name
+	ConfigDir string    // of the instance, such as /etc/postfix
+	Name      dict.Name // such as hash:/var/lib/postraft-mirrors/postraft.defer.stamp
 }
 
 // Files writes the files of stamps. *mirror.StampFiles implements it.
@@ -30,17 +37,17 @@ type Files interface {
 	Replace(stamp dict.Name) error
 }
 
-// Postfix looks at the Postfix instances of the host. *mta.Host implements it.
+// Postfix inspects the configuration and the processes of the host's Postfix instances. *mta.Host implements it.
 type Postfix interface {
 	NamesRestartStamp(ctx context.Context, configDir string, stamp dict.Name) bool
 	HasSMTPServerFrom(ctx context.Context, configDir string, before time.Time) (exists, isKnown bool)
 }
 
-// A stampWriter is for one goroutine.
+// A stampWriter replaces stamps, and remembers which ones it had to build. Only one goroutine may use it.
 type stampWriter struct {
 	files   Files
 	postfix Postfix
-	builtAt map[Stamp]time.Time // the stamps that some smtpd(8) may lack
+	builtAt map[Stamp]time.Time // only for the stamps that an older smtpd(8) may still lack
 }
 
 func (w *stampWriter) isAnyMissing(ctx context.Context, stamps []Stamp) bool {
@@ -73,8 +80,8 @@ func (w *stampWriter) replace(ctx context.Context, stamp Stamp) error {
 	return w.files.Replace(stamp.Name)
 }
 
-// areOpenEverywhere reports whether no smtpd(8) is left from a time when one of some stamps was missing.
-func (w *stampWriter) areOpenEverywhere(ctx context.Context, stamps []Stamp) bool {
+// areOpenInEverySMTPD reports whether all smtpd(8) processes that started while a stamp was missing have exited.
+func (w *stampWriter) areOpenInEverySMTPD(ctx context.Context, stamps []Stamp) bool {
 	for _, stamp := range stamps {
 		builtAt, wasMissing := w.builtAt[stamp]
 		if wasMissing && w.mayHaveOlderSMTPD(ctx, stamp.ConfigDir, builtAt) {
