@@ -34,8 +34,8 @@ type Reader struct {
 	// Pool keeps the connection between two rounds while it runs. It also remembers a refused login.
 	Pool Pool
 
-	rounds reader.Reader
-	looks  reader.Reader // A round skips what the previous one has seen, so one whose result is not stored needs a memory of its own.
+	rounds      reader.Reader
+	comparisons reader.Reader // A round skips what the previous one has seen, so one that is not stored needs a memory of its own.
 }
 
 // A StoredFallback gives access to the entries of a fallback copy.
@@ -77,8 +77,8 @@ type Round struct {
 	// UnreadSources has the present entries of the database's other sources, by name. Their addresses are worth looking up for a copy.
 	UnreadSources map[string]dict.Content
 
-	// Lookers is 0 for a sync. For a look, which only compares the tables with the server, it is the number of nodes that share the load.
-	Lookers int
+	// ComparingNodes is 0 for a sync. For a comparison, which stores nothing, it is the number of nodes that share the load.
+	ComparingNodes int
 }
 
 // An Effort says how much a round does beyond what is due.
@@ -106,7 +106,7 @@ func (r *Reader) Read(ctx context.Context, round Round) RoundResult {
 		UnreadSources:  round.UnreadSources,
 		StatementLimit: round.StatementLimit,
 		Interval:       round.Interval,
-		Readers:        round.Lookers,
+		Readers:        round.ComparingNodes,
 	}
 	outcomes := make([]Outcome, len(round.Tables))
 	var opened []int // for each table of the request, its index in the round
@@ -125,8 +125,8 @@ func (r *Reader) Read(ctx context.Context, round Round) RoundResult {
 	}
 
 	rounds := &r.rounds
-	if round.Lookers > 0 {
-		rounds = &r.looks
+	if round.ComparingNodes > 0 {
+		rounds = &r.comparisons
 	}
 	result := rounds.Read(ctx, request)
 	for i, outcome := range result.Outcomes {

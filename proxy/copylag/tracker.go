@@ -6,14 +6,15 @@
 //
 // So a copy is behind if one of these things happens while its syncs fail:
 //
-//   - A look finds a difference. A look is a sync that the agent runs for itself, and that stores nothing (look.go).
+//   - A comparison finds a difference. That is a sync that the agent runs for itself, and that stores nothing (comparison.go).
 //   - The server gives Postfix another answer for some key than the copy has, unless postraft has been holding that copy on purpose.
 //   - Another relay has seen such a difference, in the same or a newer version of the copy (sighting.go).
 //   - The server denies Postfix the privilege to read the table. The server is up then, although it answers no lookup.
-//   - The server keeps answering lookups in the table for two minutes in which no look works, as while the agent is down.
+//   - The server keeps answering lookups in the table for two minutes in which no comparison succeeds, as while the agent is down.
+//     This is the uptime limit (record.go).
 //
-// Invariant: a copy that is behind stays behind until this relay has applied a sync, or a later look has found the whole copy equal to its
-// server. The exceptions are in UpdateSyncState and ForgetDenial.
+// Invariant: a copy that is behind stays behind until this relay has applied a sync, or a later comparison has found the whole copy equal
+// to its server. The exceptions are in UpdateSyncState and ForgetDenial.
 //
 // A Tracker collects the evidence for each table (record.go), and keeps it in a file (file.go). A table is identified by the name of the
 // raft table that holds its copy. The package decides nothing about lookups; package failover defers them.
@@ -54,7 +55,7 @@ type Tracker struct {
 
 	mu         sync.Mutex        // guards the fields below
 	records    map[string]Record // by table
-	isLookedAt map[string]bool   // by table; the last look has worked, and further ones will follow
+	isCompared map[string]bool   // by table; the last comparison has succeeded, and more will follow
 }
 
 // NewTracker returns the Tracker of an agent. syncState is called for each answer of a server, so it must be cheap, and must not block.
@@ -64,7 +65,7 @@ func NewTracker(syncState func(table string) SyncState) *Tracker {
 		versionOf:  func(string) uint64 { return 0 },
 		behindCh:   make(chan struct{}, 1),
 		records:    map[string]Record{},
-		isLookedAt: map[string]bool{},
+		isCompared: map[string]bool{},
 	}
 }
 
@@ -98,7 +99,7 @@ func (t *Tracker) NeedsAnswers(table string) bool {
 	return t.syncState(table) == Failing
 }
 
-// CountsUptime reports whether an answer without a difference would count towards the two minutes.
+// CountsUptime reports whether an answer without a difference would count towards the uptime limit.
 func (t *Tracker) CountsUptime(table string) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -106,7 +107,7 @@ func (t *Tracker) CountsUptime(table string) bool {
 }
 
 func (t *Tracker) countsUptimeLocked(table string) bool {
-	return !t.isLookedAt[table] && t.records[table].Uptime < maxUptime
+	return !t.isCompared[table] && t.records[table].Uptime < maxUptime
 }
 
 // NoteAnswer records that the server has answered a lookup in a table. The caller must have checked NeedsAnswers.
@@ -126,7 +127,7 @@ func (t *Tracker) NoteAnswer(table string, at time.Time, difference Difference) 
 
 // NoteFailure records that a lookup in a table has got no answer from the server. The time until the next answer does not count.
 func (t *Tracker) NoteFailure(table string, at time.Time) {
-	t.update(table, func(r Record) Record { return r.withFailure(at) })
+	t.update(table, func(r Record) Record { return r.withUptimePaused(at) })
 }
 
 // NoteDenial records that the server denies Postfix's account the privilege to run Postfix's query for a table.

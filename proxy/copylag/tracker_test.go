@@ -236,19 +236,19 @@ func TestTracker_ForgetDenial(t *testing.T) {
 	}
 }
 
-func (a *agent) look(seconds int, finding copylag.Finding) {
-	a.NoteLook(table, copylag.Look{Began: at(seconds), Version: 7, Finding: finding})
+func (a *agent) compare(seconds int, finding copylag.Finding) {
+	a.NoteComparison(table, copylag.Comparison{Began: at(seconds), Version: 7, Finding: finding})
 }
 
-// TestLook_ReplacesTwoMinutes ensures that no time counts while the looks work, and that the two minutes begin when they fail.
-func TestLook_ReplacesTwoMinutes(t *testing.T) {
+// TestComparison_SuspendsUptimeLimit ensures that no time counts while comparisons succeed, and that it does once they fail.
+func TestComparison_SuspendsUptimeLimit(t *testing.T) {
 	for _, finding := range []copylag.Finding{copylag.FoundEqual, copylag.FoundNothingYet, copylag.FoundLag} {
 		a := newAgent()
 		answer(a.Tracker, 0, copylag.NoDifference)
-		a.look(30, finding)
+		a.compare(30, finding)
 		answer(a.Tracker, 31, copylag.NoDifference)
 		answer(a.Tracker, 3000, copylag.NoDifference)
-		a.StopLooking(table)
+		a.StopComparing(table)
 		answer(a.Tracker, 3600, copylag.NoDifference)
 		answer(a.Tracker, 3719, copylag.NoDifference)
 		wantCause(t, a.Tracker, copylag.NotBehind)
@@ -257,8 +257,8 @@ func TestLook_ReplacesTwoMinutes(t *testing.T) {
 	}
 }
 
-// TestLook_Findings ensures what each look makes of a difference that Postfix has seen at second 10.
-func TestLook_Findings(t *testing.T) {
+// TestComparison_Findings ensures what each finding makes of a difference that Postfix has seen at second 10.
+func TestComparison_Findings(t *testing.T) {
 	for _, test := range []struct {
 		seen    copylag.Difference
 		began   int
@@ -275,9 +275,9 @@ func TestLook_Findings(t *testing.T) {
 		{seen: copylag.DeletedKey, began: 11, finding: copylag.FoundLag, want: copylag.KeyDeleted},
 	} {
 		a := newAgent()
-		a.look(0, copylag.FoundEqual)
+		a.compare(0, copylag.FoundEqual)
 		answer(a.Tracker, 10, test.seen)
-		a.look(test.began, test.finding)
+		a.compare(test.began, test.finding)
 		if got := a.Record(table).Cause(); got != test.want {
 			t.Errorf("%+v: the cause is %v", test, got)
 		}
@@ -306,7 +306,7 @@ func TestSighting(t *testing.T) {
 	sighting, _ := witness.Sighting(table)
 	for version, want := range map[uint64]copylag.Cause{6: copylag.KeyChanged, 8: copylag.KeyChanged, 9: copylag.NotBehind} {
 		peer := newAgentWithVersion(version)
-		peer.TakeOver(table, sighting)
+		peer.NoteSighting(table, sighting)
 		wantCause(t, peer.Tracker, want)
 		if repeated, exists := peer.Sighting(table); exists {
 			t.Errorf("the peer publishes %+v", repeated)
@@ -314,7 +314,7 @@ func TestSighting(t *testing.T) {
 	}
 }
 
-// TestFile_OfRelease3 ensures that the evidence in a file of release 3.0.0 counts, until a look has refuted it.
+// TestFile_OfRelease3 ensures that the evidence in a file of release 3.0.0 counts, until a comparison has refuted it.
 func TestFile_OfRelease3(t *testing.T) {
 	file := newFile(t)
 	_, err := file.WriteString(`{"alias":{"last_sync":"2027-01-08T09:00:00Z","generation":3,"answer_time":121000000000,` +
@@ -323,7 +323,7 @@ func TestFile_OfRelease3(t *testing.T) {
 	a := newAgent()
 	must(t, a.Load(file))
 	wantCause(t, a.Tracker, copylag.KeptAnswering)
-	a.look(0, copylag.FoundEqual)
+	a.compare(0, copylag.FoundEqual)
 	must(t, a.Save(file))
 	wantCause(t, startStandby(t, file), copylag.NotBehind)
 }

@@ -22,7 +22,7 @@ func (b *batch) rememberForNextSync(t *tableSync) {
 
 	// An emptied table fails the sync, but the relays must hear of it. It remains emptied while the database cannot be read.
 	if t.isPrepared {
-		t.src.setEmptied(t.mayDelete == nothing)
+		t.src.setEmptied(t.mayDelete == nothingBecauseEmptied)
 	}
 
 	// The rest describes what has been committed.

@@ -31,7 +31,8 @@ type batch struct {
 	service  *service.Service
 	database *databaseReader // nil for a command
 	effort   source.Effort
-	lookers  int // see source.Round
+
+	comparingNodes int // see source.Round
 
 	tables  []*tableSync
 	skipped []*trackedSource // the other tables of the database, which are not due, or are read on another connection
@@ -46,7 +47,7 @@ type tableSync struct {
 	options tables.ImportOptions
 	rows    *atomic.Int64 // counts the rows that are read
 
-	copyProgress *copyProgress // of a fallback copy; that of src, unless the batch is a look
+	copyProgress *copyProgress // of a fallback copy; that of src, unless the batch is a comparison
 
 	syncState
 }
@@ -154,7 +155,7 @@ func (b *batch) runOnce(ctx context.Context) {
 		return
 	}
 
-	b.readWhatMatters(ctx)
+	b.readAndRecheckIfEmpty(ctx)
 	b.prepare(ctx)
 	withdrawn := b.withdrawChangedKeys()
 	b.commit(ctx, slices.Concat(b.tables, withdrawn))
@@ -173,8 +174,8 @@ func (b *batch) withTimeout(ctx context.Context) (context.Context, context.Cance
 	return mostPatient.src.table.withSyncTimeout(ctx)
 }
 
-// readWhatMatters is step 1. It reads again, with the large tables, if those decide whether a table counts as emptied.
-func (b *batch) readWhatMatters(ctx context.Context) {
+// readAndRecheckIfEmpty is step 1. It reads again, with the large tables, if those decide whether a table counts as emptied.
+func (b *batch) readAndRecheckIfEmpty(ctx context.Context) {
 	b.read(ctx)
 	if b.effort == source.WhatIsDue && b.mayOverlookEmptyDatabase(ctx) {
 		b.discardRead()

@@ -47,7 +47,7 @@ type Coordinator struct {
 	shown        map[task.Failure]bool
 	emptied      []string // as last announced
 
-	knownSightings map[postedSighting]bool // those of other nodes that this node has dealt with
+	receivedSightings map[postedSighting]bool // those of other nodes that the tracker has been given
 }
 
 // Join returns the Coordinator of the Syncer. From now on, the Syncer knows the sources of all nodes. The caller must call Run.
@@ -84,15 +84,15 @@ func (c *Coordinator) Run(ctx context.Context) {
 	defer definitions.Stop()
 	var jobs task.Jobs[syncJob]
 	defer jobs.Stop()
-	var lookers task.Jobs[*databaseReader]
-	defer lookers.Stop()
+	var comparers task.Jobs[*databaseReader]
+	defer comparers.Stop()
 	for ctx.Err() == nil {
 		changedCh := c.board.Changed()
 		leaderChangedCh := c.node.LeaderChanged()
 		definitions.Reconcile(ctx, c.syncer.trackedSources(), c.watchDefinition)
 		c.update()
 		jobs.Reconcile(ctx, c.syncJobs(), c.perform)
-		lookers.Reconcile(ctx, c.databasesToLookAt(), c.runLooker)
+		comparers.Reconcile(ctx, c.databasesToCompare(), c.runComparer)
 		select {
 		case <-changedCh:
 		case <-leaderChangedCh:
@@ -174,7 +174,7 @@ func (c *Coordinator) postLocked(known *site) error {
 	c.announceEmptiedLocked(known)
 	c.showLocked(c.faults())
 	c.updateStaleLocked(known)
-	c.takeOverSightingsLocked(known)
+	c.receiveSightingsLocked(known)
 	own.Registrations = c.revisedRegistrations(known)
 	own.StaleTables = c.staleStates.toPost()
 	own.Requests = c.staleStates.requests()

@@ -42,7 +42,7 @@ const (
 	upToLimit       deletionVerdict = iota // what max-removal allows; a sync that exceeds it is refused whole
 	upToLimitOrNone                        // the same, but a sync that exceeds it still makes its other changes (helddeletions.go)
 	anything
-	nothing // the table is emptied
+	nothingBecauseEmptied
 )
 
 func (c deletionCase) verdict() deletionVerdict {
@@ -51,7 +51,7 @@ func (c deletionCase) verdict() deletionVerdict {
 	case c.isForced:
 		return anything
 	case c.hasLostAll && looksLikeAccident && c.settings.HasRemovalLimit():
-		return nothing
+		return nothingBecauseEmptied
 	case c.isStandIn && c.settings.MaxRemoval == 0:
 		return anything
 	case c.isStandIn:

@@ -1,95 +1,109 @@
 package sourcesync
 
-// A sync of a fallback copy looks up only the keys whose rows have changed since the stored version. A look stores nothing, so it would
-// repeat the same lookups every time. Instead, it applies its update to a draft: the copy as the syncs would have left it, in this node's
-// memory. The next look builds on the draft.
+// A fallback copy stores the server's answers to probes. A probe is a key such as ann@example.com, or a template such as
+// {user}@example.com, which stands for all users that the database lacks. A sync computes an update, by looking up only the probes whose
+// rows have changed since the stored version.
 //
-// Invariant: the draft and the stored copy can differ only in the answers for the suspects. An update makes each probe that it has touched
-// a suspect, and a comparison acquits those whose two answers agree.
+// A comparison stores nothing, so it would repeat the same lookups every time. Instead, it applies its update to a draft of the copy, in
+// this node's memory, and the next comparison builds on the draft:
+//
+//	the server's row for ann   stored copy   draft   keys to recheck   result
+//	bob                        bob           bob     none              equal
+//	changes to eve             bob           eve     ann               changed
+//	stays eve                  bob           eve     ann               changed, without a new lookup
+//	changes back to bob        bob           bob     none              equal
+//
+// Invariant: the draft and the stored copy give the same answer for every probe that is not among the keys to recheck.
 
 import (
 	"slices"
 
 	"postraft/fsm"
+	"postraft/fsm/packed"
 	"postraft/ops/source"
 	"postraft/ops/source/internal/copyfill"
 )
 
-// A draftCopy is a fallback copy with the updates of the looks so far.
+// A draftCopy is a fallback copy plus the updates that could not be stored. Call resetUnlessBasedOn before each update.
 type draftCopy struct {
-	stored   *fsm.Table   // the version from which it has started
-	progress copyProgress // its replacement has the entries of the draft, from the first update on
+	stored     *fsm.Table   // the version on which the draft is based
+	storedKeys int          // the number of probes that this version finds
+	progress   copyProgress // holds the entries of the draft, where a batch expects them
 
-	storedKeys    int             // the number of probes that the stored copy finds
-	suspects      map[string]bool // by probe
-	hasUnanswered bool            // the last update has left lookups for the next one
+	keysToRecheck     map[string]bool // the probes whose answers may differ from the stored ones
+	hasPendingLookups bool            // the last update has left some lookups for the next one
 }
 
-// orNewFor returns the draft, which may be nil, if it has started from the given version of a copy. Otherwise it returns a new one.
-func (d *draftCopy) orNewFor(stored *fsm.Table) *draftCopy {
-	if d != nil && d.stored.Version == stored.Version {
-		return d
+// resetUnlessBasedOn starts an empty draft, unless the present one is based on the given version of the copy.
+func (d *draftCopy) resetUnlessBasedOn(stored *fsm.Table) {
+	if d.stored == nil || d.stored.Version != stored.Version {
+		*d = draftCopy{stored: stored, keysToRecheck: map[string]bool{}}
 	}
-	return &draftCopy{stored: stored, suspects: map[string]bool{}}
 }
 
-// compareDraft applies the update that a look has read to a draft, and compares that with the stored copy. isKnown is false while lookups
-// are outstanding, unless the others have shown a change.
-func (b *batch) compareDraft(t *tableSync, draft *draftCopy) (difference tableDifference, isKnown bool) {
-	update := t.outcome.Update
-	if update != nil {
-		draft.addSuspects(update)
-		updated := b.updatedEntries(t)
-		draft.progress.recordUpdate(updated)
-		draft.progress.setReplacement(updated)
-	}
+// entries returns the entries of the draft, or nil before the first update.
+func (d *draftCopy) entries() *packed.Table {
+	return d.progress.currentReplacement()
+}
 
-	if draft.hasUnanswered {
-		// The keys that wait for their lookups have no answer in the draft, so only this update's new values can be compared.
-		hasChangedKey := update != nil && draft.changesAny(keysChangedInDatabase(update))
+// apply takes an update, and the entries of the draft after it.
+func (d *draftCopy) apply(update *source.FallbackUpdate, updatedEntries *packed.Table) {
+	if d.entries() == nil {
+		d.storedKeys = update.Found // Only the first update counts the stored copy. Later ones count the draft.
+	}
+	d.hasPendingLookups = update.Unanswered > 0
+	for key := range update.Edits {
+		d.keysToRecheck[key] = true
+	}
+	for _, probe := range update.Unproven {
+		d.keysToRecheck[probe] = true // A probe that is not found has no entry, so its answer can change without an edit.
+	}
+	d.progress.recordUpdate(updatedEntries)
+	d.progress.setReplacement(updatedEntries)
+}
+
+// skipUpdate is for an update that is not applied. It makes the next comparison compute the update again.
+func (d *draftCopy) skipUpdate() {
+	d.progress.discardUpdate(nil)
+}
+
+// compareWithStored returns how the draft differs from the stored copy. justChanged lists the probes for which the last read has found a
+// new value. isKnown is false while lookups are pending, unless justChanged already shows a difference.
+func (d *draftCopy) compareWithStored(justChanged []string, hasReadAllRows bool) (difference tableDifference, isKnown bool) {
+	if d.hasPendingLookups {
+		// A probe that waits for its lookup has no answer in the draft, so a recheck would mistake it for changed or deleted.
+		hasChangedKey := d.hasChangedAnswer(justChanged)
 		return tableDifference{hasChangedKey: hasChangedKey}, hasChangedKey
 	}
-
-	difference = draft.compare()
-	// An update has read all rows. A round without one may have skipped the large tables.
-	difference.isComplete = update != nil || b.effort != source.WhatIsDue
+	difference = d.recheckKeys()
+	difference.isComplete = hasReadAllRows
 	return difference, true
 }
 
-func (d *draftCopy) addSuspects(update *source.FallbackUpdate) {
-	if isFirst := d.progress.currentReplacement() == nil; isFirst {
-		d.storedKeys = update.Found
+// hasChangedAnswer reports whether the draft contradicts the stored copy with a new value for one of some probes.
+func (d *draftCopy) hasChangedAnswer(probes []string) bool {
+	if len(probes) == 0 {
+		return false
 	}
-	d.hasUnanswered = update.Unanswered > 0
-	for key := range update.Edits {
-		d.suspects[key] = true
-	}
-	for _, probe := range update.Unproven {
-		d.suspects[probe] = true // A probe that is not found has no entry, so its answer can change without an edit.
-	}
+	versions := copyfill.NewComparison(d.stored.Permanent(), d.entries())
+	return slices.ContainsFunc(probes, func(probe string) bool { return versions.ChangeOf(probe) == copyfill.ProbeChanged })
 }
 
-// changesAny reports whether the draft has a new value for one of some probes, for which the stored copy has an answer.
-func (d *draftCopy) changesAny(probes []string) bool {
-	comparison := copyfill.NewComparison(d.stored.Permanent(), d.progress.currentReplacement())
-	return slices.ContainsFunc(probes, func(probe string) bool { return comparison.ChangeOf(probe) == copyfill.ProbeChanged })
-}
-
-// compare returns how the draft differs from the stored copy, and acquits the other suspects.
-func (d *draftCopy) compare() tableDifference {
+// recheckKeys compares the two answers for each key to recheck. A key whose answers agree need not be checked again.
+func (d *draftCopy) recheckKeys() tableDifference {
 	difference := tableDifference{storedKeys: d.storedKeys}
-	if len(d.suspects) == 0 {
+	if len(d.keysToRecheck) == 0 {
 		return difference
 	}
-	comparison := copyfill.NewComparison(d.stored.Permanent(), d.progress.currentReplacement())
-	for probe := range d.suspects {
-		switch comparison.ChangeOf(probe) {
+	versions := copyfill.NewComparison(d.stored.Permanent(), d.entries())
+	for probe := range d.keysToRecheck {
+		switch versions.ChangeOf(probe) {
 		case copyfill.ProbeChanged:
 			difference.hasChangedKey = true
 		case copyfill.ProbeDeleted:
 			difference.deletedKeys = append(difference.deletedKeys, probe)
 		case copyfill.ProbeUnchanged:
-			delete(d.suspects, probe)
+			delete(d.keysToRecheck, probe)
 		}
 	}
 	return difference

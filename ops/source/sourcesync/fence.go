@@ -1,12 +1,16 @@
 package sourcesync
 
-// A copy does not answer once its server has denied Postfix a privilege, because the rows may change unseen (lookupdenial.go). That lasts
-// through a later outage. But a restore that dies half-way also loses the privileges, and the copy is then the only good data.
+// A fence lets the copies of a database answer Postfix again, although the server has denied Postfix a privilege.
 //
-// The manual tells the operator to cut the relays off with a firewall, and to run "postraft source sync". If such a sync finds every host
-// down, the database is called fenced, and all relays forget the denial. A scheduled sync never fences, so an ordinary outage does not.
+// Such a denial normally stops the copies, even through a later outage, because the rows may change unseen (lookupdenial.go). But a
+// restore that dies half-way also loses the privileges, and the copies are then the only good data. The manual gives the way out:
 //
-// The node that has run the sync publishes the fence for all tables of the database, until one of its batches reaches the server again.
+//  1. The operator cuts the relays off from the database with a firewall, and runs "postraft source sync".
+//  2. The sync finds every host down. Its node marks all tables of the database as fenced, and posts that on the board.
+//  3. All relays forget the denial, and answer from their copies.
+//  4. The fence ends when a sync on that node reaches the server again.
+//
+// Invariant: only an operator's sync sets a fence, so an ordinary outage never does.
 
 import (
 	"errors"
@@ -19,7 +23,7 @@ func isEveryHostDown(result source.RoundResult) bool {
 	return errors.Is(result.Err, source.ErrUnreachable) && !errors.Is(result.Err, source.ErrLoginRefused)
 }
 
-// fence records for all sources in a database that an operator's sync has found every host down.
+// fence marks all sources in a database as fenced. A login includes the list of hosts, so other servers are not affected.
 func (s *Syncer) fence(database *databaseReader) {
 	for _, src := range s.trackedSources() {
 		if src.isInDatabase() && src.currentLogin() == database.login {
@@ -37,10 +41,10 @@ func (o *trackedSource) fence() {
 // IsFenced reports whether an operator's sync has found every host of a table's database down, and no sync has reached one since.
 func (c *Coordinator) IsFenced(table string) bool {
 	shared := c.site.Load().sources[table]
-	for _, d := range shared.definers {
-		isReader := d.ID == shared.assignment.Reader
-		replacesReader := d.IsAlive && shared.assignment.Trouble == readerDown // The operator's own node then runs the sync.
-		if d.IsFenced && (isReader || replacesReader) {
+	for _, node := range shared.definers {
+		isReader := node.ID == shared.assignment.Reader
+		replacesReader := node.IsAlive && shared.assignment.Trouble == readerDown // The operator's own node then runs the sync.
+		if node.IsFenced && (isReader || replacesReader) {
 			return true
 		}
 	}

@@ -47,7 +47,7 @@ func (b *batch) readDatabase(ctx context.Context) {
 		Interval:       first.table.shortestInterval(),
 		StatementLimit: b.database.lane.statementLimit(),
 		UnreadSources:  b.unreadSources(),
-		Lookers:        b.lookers,
+		ComparingNodes: b.comparingNodes,
 	}
 	// The answer may take seconds while Postfix's configuration is being read, so all tables share it.
 	foldsUTF8 := sync.OnceValue(func() bool { return b.service.AllRelaysFoldUTF8(ctx) })

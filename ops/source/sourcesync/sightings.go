@@ -1,16 +1,19 @@
 package sourcesync
 
-// A relay that has seen a copy differ from its server publishes that as a copylag.Sighting, so that a relay which was down at the time
-// does not use the same copy in an outage. This file passes the sightings through the board.
+// A node that was down while a table changed on the server cannot know that its copy is outdated. So the nodes tell each other of the
+// differences that they have seen, as values of copylag.Sighting.
 //
-// Invariant: a node deals with each sighting once. The record of a node that is down stays on the board, and must not undo what a later
-// sync or look has shown.
+// They use the board (package board), on which each node posts one record about itself, and gets the latest record of every other node.
+// The record of mx1 may say "version 7 of aliases has a changed key". When mx2 receives that, it marks its own version 7 as behind.
+//
+// Invariant: a node passes each sighting to its tracker only once. The record of a node that is down stays on the board, and must not
+// undo what a later sync or comparison has shown.
 
 import "postraft/proxy/copylag"
 
-// A postedSighting is a sighting in the record of a node.
+// A postedSighting is a sighting that some node has posted on the board.
 type postedSighting struct {
-	server string // id
+	server string // the ID of that node
 	table  string
 	copylag.Sighting
 }
@@ -44,24 +47,26 @@ func (s *Syncer) ownSightings() map[string]copylag.Sighting {
 	return sightings
 }
 
-// takeOverSightingsLocked passes the new sightings of other nodes to the tracker.
-func (c *Coordinator) takeOverSightingsLocked(known *site) {
-	if _, hasExchanged := c.board.Leader(); !hasExchanged {
-		return // After a start, the node may not have applied its log yet, and the records may be those from before.
+// receiveSightingsLocked passes to the tracker the sightings that other nodes have posted since the last call.
+func (c *Coordinator) receiveSightingsLocked(known *site) {
+	if _, hasLeader := c.board.Leader(); !hasLeader {
+		return // After a start, the node may not have applied its log yet, and its board may be outdated.
 	}
 	if _, err := c.service.Node().State(); err != nil {
 		return // The node is catching up, and may be about to get a newer version.
 	}
-	dealtWith := map[postedSighting]bool{}
+	received := map[postedSighting]bool{}
 	for _, posted := range known.sightings {
 		src := c.syncer.trackedSources()[posted.table]
-		if posted.server == c.node.ID() || src == nil || !c.syncer.isStandIn(src) {
+		isOwn := posted.server == c.node.ID()
+		hasCopy := src != nil && c.syncer.isStandIn(src)
+		if isOwn || !hasCopy {
 			continue
 		}
-		if !c.knownSightings[posted] {
-			c.syncer.lags.TakeOver(posted.table, posted.Sighting)
+		if !c.receivedSightings[posted] {
+			c.syncer.lags.NoteSighting(posted.table, posted.Sighting)
 		}
-		dealtWith[posted] = true
+		received[posted] = true
 	}
-	c.knownSightings = dealtWith
+	c.receivedSightings = received
 }

@@ -10,6 +10,7 @@
 //	fallback copy   a table with the answers to one of Postfix's queries, which Postfix gets while the database is down
 //	database        a list of hosts with one login
 //	batch           one sync of those tables of a database that are due together; a command has a batch of its own
+//	comparison      a dry run that finds out whether a raft table differs from its server
 //	importer        the node that reads a source, or one that watches a file
 //
 // # Who reads a source
@@ -26,7 +27,7 @@
 //  4. Every node derives the same warnings from the records (faults.go), and passes "source sync" on to the reader (manual.go).
 //
 // Imports that are refused alone may be committed together (together.go). While no sync can be stored, each node compares the tables
-// that stand in for a server with that server (looker.go), and tells the others of a difference (sightings.go).
+// that stand in for a server with that server (comparer.go), and tells the others of a difference (sightings.go).
 //
 // # Stale tables
 //

@@ -46,9 +46,8 @@ type progress struct {
 	OldestAnswer time.Time     `json:"oldest_answer,omitzero"`
 	TotalBusy    time.Duration `json:"total_busy,omitzero"`
 
-	// RefusedLookLogin is the loginHint of a login that the server has refused in the node's last look. The board needs a leader, which
-	// is usually missing then.
-	RefusedLookLogin string `json:"refused_look_login,omitempty"`
+	// RefusedComparisonLogin is the loginHint of a login that the server has refused in one of the node's comparisons; see lockout.go.
+	RefusedComparisonLogin string `json:"refused_look_login,omitempty"`
 }
 
 // report returns what the other nodes should know.

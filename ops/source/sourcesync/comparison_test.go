@@ -17,8 +17,8 @@ import (
 	"postraft/proxy/copylag"
 )
 
-// simulateLooks runs a test twice: with sources that have originals, and with fallback copies.
-func simulateLooks(t *testing.T, size int, hosts string, test func(s *site)) {
+// simulateComparisons runs a test twice: with sources that have originals, and with fallback copies.
+func simulateComparisons(t *testing.T, size int, hosts string, test func(s *site)) {
 	for kind, files := range map[string][]string{"sources": {mailboxDump, aliasDump}, "copies": {mailboxQuery, aliasQuery}} {
 		t.Run(kind, func(t *testing.T) {
 			simulateDatabase(t, size, func(s *site) {
@@ -69,9 +69,10 @@ func (s *site) answerPostfix(node *clustertest.Node, period time.Duration) {
 	}
 }
 
-// TestLook_FindsDifferences ensures that a node without mail notices each kind of change and its reversal, although it is not the reader.
-func TestLook_FindsDifferences(t *testing.T) {
-	simulateLooks(t, 2, "db1", func(s *site) {
+// TestComparison_FindsDifferences ensures that a node without mail notices each kind of change and its reversal, although it is
+// not the reader.
+func TestComparison_FindsDifferences(t *testing.T) {
+	simulateComparisons(t, 2, "db1", func(s *site) {
 		reader, node := s.readerAndOther()
 		s.kill(reader)
 		s.wantBehindAfter(time.Minute, node)
@@ -90,7 +91,7 @@ func TestLook_FindsDifferences(t *testing.T) {
 			s.wantBehindAfter(10*time.Second, node)
 		}
 
-		// The looks must not keep the next sync from seeing the change.
+		// The comparisons must not keep the next sync from seeing the change.
 		s.server.Put("alias", "alias7@example.com elsewhere@example.net")
 		s.wantBehindAfter(5*time.Second, node, "aliases")
 		s.restart(reader)
@@ -101,9 +102,9 @@ func TestLook_FindsDifferences(t *testing.T) {
 	})
 }
 
-// TestLook_ReplacesTwoMinutes ensures that an equal copy is never behind, except while the looks fail although Postfix gets answers.
-func TestLook_ReplacesTwoMinutes(t *testing.T) {
-	simulateLooks(t, 2, "db1", func(s *site) {
+// TestComparison_SuspendsUptimeLimit ensures that an equal copy is never behind, unless comparisons fail while Postfix gets answers.
+func TestComparison_SuspendsUptimeLimit(t *testing.T) {
+	simulateComparisons(t, 2, "db1", func(s *site) {
 		node, other := s.readerAndOther()
 		s.kill(other)
 		s.answerPostfix(node, 3*time.Minute)
@@ -117,8 +118,8 @@ func TestLook_ReplacesTwoMinutes(t *testing.T) {
 	})
 }
 
-// TestLook_Holds ensures that the deletions which a sync would hold back are no difference.
-func TestLook_Holds(t *testing.T) {
+// TestComparison_Holds ensures that the deletions which a sync would hold back are no difference.
+func TestComparison_Holds(t *testing.T) {
 	for name, damage := range map[string]func(s *site){
 		"limit": func(s *site) { s.server.Delete("mailbox", "box1") },
 		"emptied": func(s *site) {
@@ -131,7 +132,7 @@ func TestLook_Holds(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			simulateLooks(t, 2, "db1 db2", func(s *site) {
+			simulateComparisons(t, 2, "db1 db2", func(s *site) {
 				limit := &fsm.Set{Table: "boxes", Change: dict.SettingsChange{MaxRemoval: new(10)}}
 				opstest.Alter(s.T, s.agent(s.Leader()).service.Node(), limit)
 				node, other := s.readerAndOther()
@@ -144,8 +145,8 @@ func TestLook_Holds(t *testing.T) {
 	}
 }
 
-// TestLook_AfterHeldDeletions ensures that a table which was behind answers again once a sync has made all changes but the deletions.
-func TestLook_AfterHeldDeletions(t *testing.T) {
+// TestComparison_AfterHeldDeletions ensures that a table which was behind answers again once a sync has made all changes but the deletions.
+func TestComparison_AfterHeldDeletions(t *testing.T) {
 	simulateDatabase(t, 2, func(s *site) {
 		s.hasOriginals = true
 		s.define("aliases", "db1", aliasDump)
@@ -165,7 +166,7 @@ func TestLook_AfterHeldDeletions(t *testing.T) {
 
 // TestSighting_ReturningNode ensures that a node which returns during an outage learns of a difference, and forgets it with the next sync.
 func TestSighting_ReturningNode(t *testing.T) {
-	simulateLooks(t, 2, "db1", func(s *site) {
+	simulateComparisons(t, 2, "db1", func(s *site) {
 		witness, returning := s.readerAndOther()
 		s.kill(returning)
 		s.server.Put("alias", "alias7@example.com elsewhere@example.net")
@@ -174,7 +175,7 @@ func TestSighting_ReturningNode(t *testing.T) {
 		s.restart(returning)
 		testkit.Within(s.T, 15*time.Second, "the node learns of the difference", func() error { return s.checkBehind(returning, "aliases") })
 
-		// The sighting stays on the board, but a look refutes it.
+		// The sighting stays on the board, but a comparison refutes it.
 		s.kill(witness)
 		s.server.Put("alias", "alias7@example.com box7@example.com")
 		s.server.Start()
@@ -222,11 +223,11 @@ func (s *site) loseQuorum() int {
 	return len(s.Nodes) - len(majority)
 }
 
-// TestLook_Load ensures that each of five nodes without a quorum sends at most a fifth of the reader's queries.
-func TestLook_Load(t *testing.T) {
+// TestComparison_Load ensures that each of five nodes without a quorum sends at most a fifth of the reader's queries.
+func TestComparison_Load(t *testing.T) {
 	const period = 80 * time.Second
 	for _, perHour := range []int{0, 14400} {
-		simulateLooks(t, 5, "db1", func(s *site) {
+		simulateComparisons(t, 5, "db1", func(s *site) {
 			s.server.LimitStatements(perHour)
 			time.Sleep(5 * time.Second)
 			s.server.TakeUsage()
@@ -234,12 +235,12 @@ func TestLook_Load(t *testing.T) {
 			withQuorum := len(s.server.TakeUsage().Queries)
 
 			running := s.loseQuorum()
-			time.Sleep(2 * time.Minute) // The first looks read more, as the first sync of a reader does.
+			time.Sleep(2 * time.Minute) // The first comparisons read more, as the first sync of a reader does.
 			s.server.TakeUsage()
 			time.Sleep(period)
 			usage := s.server.TakeUsage()
 			s.Logf("%d queries with a quorum, and %d from %d nodes without", withQuorum, len(usage.Queries), running)
-			// The period may end just after a look of each node, which has a query for each table.
+			// The period may end just after a comparison by each node, which has a query for each table.
 			allowed := withQuorum*running/len(s.Nodes) + running*len(s.tables)
 			if got := len(usage.Queries); got == 0 || got > allowed {
 				s.Errorf("there were %d queries without a quorum, want 1 to %d", got, allowed)
@@ -248,8 +249,8 @@ func TestLook_Load(t *testing.T) {
 	}
 }
 
-// TestLook_RefusedLogin ensures that only two of the nodes without a quorum try a wrong password, and each only once.
-func TestLook_RefusedLogin(t *testing.T) {
+// TestComparison_RefusedLogin ensures that only two of the nodes without a quorum try a wrong password, and each only once.
+func TestComparison_RefusedLogin(t *testing.T) {
 	simulateDatabase(t, 6, func(s *site) {
 		s.hasOriginals = true
 		s.define("aliases", "db1", aliasDump)
@@ -287,8 +288,8 @@ func (s *site) countRefusedNodes() int {
 	return refused
 }
 
-// TestLook_RefusalOutlastsSkip ensures that a node keeps reporting its refusal while it skips its turns.
-func TestLook_RefusalOutlastsSkip(t *testing.T) {
+// TestComparison_RefusalOutlastsSkip ensures that a node keeps reporting its refusal while it skips its turns.
+func TestComparison_RefusalOutlastsSkip(t *testing.T) {
 	simulateDatabase(t, 6, func(s *site) {
 		s.hasOriginals = true
 		s.define("aliases", "db1", aliasDump)
