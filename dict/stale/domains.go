@@ -18,7 +18,6 @@ package stale
 // 	is certainly in no list                                                 not found
 
 import (
-	"bytes"
 	"slices"
 	"time"
 
@@ -29,8 +28,8 @@ import (
 // DeferAction is the access(5) action with which the defer lookup answers if the relay may have missed a domain.
 const DeferAction = "DEFER_IF_REJECT This server may not know the domain yet, please try again later"
 
-// NewDomainTime is how long a domain counts as new. An smtpd(8) process remembers the class of an address until it exits, which with
-// Postfix's defaults takes up to max_use times max_idle, or nearly three hours.
+// NewDomainTime is how long a domain counts as new, unless the agent restarts smtpd(8). Such a process remembers the class of an address
+// until it exits, which with Postfix's defaults takes up to max_use times max_idle, or nearly three hours.
 const NewDomainTime = 3 * time.Hour
 
 // Domains describes the domains for which a Postfix instance accepts mail. The zero value describes an instance without any.
@@ -42,12 +41,24 @@ type Domains struct {
 	RaftPatterns []DomainPattern `json:"served,omitempty"`
 }
 
+// Patterns returns a pointer to each pattern, in an order that survives storage.
+func (d *Domains) Patterns() []*DomainPattern {
+	var patterns []*DomainPattern
+	for _, list := range append(slices.Clone(d.Lists), d.RaftPatterns) {
+		for i := range list {
+			patterns = append(patterns, &list[i])
+		}
+	}
+	return patterns
+}
+
 // A DomainHistory knows how current the lists of domains on a relay are. Its methods must not block.
 type DomainHistory interface {
 	// IsStale reports whether a raft table may lack recent changes.
 	IsStale(raftTable string) bool
 
-	// IsNew reports whether a raft table has gained a domain within NewDomainTime. The domain is case-folded, and the table has it now.
+	// IsNew reports whether a raft table has gained a domain since the oldest smtpd(8) may have started. The domain is case-folded, and
+	// the table has it now.
 	IsNew(raftTable string, domain []byte) bool
 }
 
@@ -100,14 +111,12 @@ func (d *Domains) contains(domain []byte, tables Tables) bool {
 // isAbsentOnServer reports whether the database server confirms that the pattern does not match a domain. If the pattern matches
 // subdomains, the server must also lack each parent domain: a.example.org, then example.org, then org.
 func (p DomainPattern) isAbsentOnServer(domain []byte, servers DomainServers) bool {
-	for servers.ConfirmsAbsence(p.RaftTable, domain) {
-		_, parent, hasParent := bytes.Cut(domain, []byte("."))
-		if !p.Subdomains || !hasParent {
-			return true
+	for key := domain; len(key) > 0; key = p.parentKey(key) {
+		if !servers.ConfirmsAbsence(p.RaftTable, key) {
+			return false
 		}
-		domain = parent
 	}
-	return false
+	return len(domain) > 0
 }
 
 // withoutNewDomains presents the raft tables as they were before they gained their new domains.

@@ -217,3 +217,113 @@ func TestFile_Damaged(t *testing.T) {
 		wantCause(t, startStandby(t, file), copylag.KeyChanged)
 	}
 }
+
+// TestTracker_ForgetDenial ensures that a forgotten denial does not return from the file, and that other evidence remains.
+func TestTracker_ForgetDenial(t *testing.T) {
+	for difference, want := range map[copylag.Difference]copylag.Cause{
+		copylag.NoDifference: copylag.NotBehind,
+		copylag.ChangedKey:   copylag.KeyChanged,
+	} {
+		file := newFile(t)
+		a := newAgent()
+		answer(a.Tracker, 0, difference)
+		a.NoteDenial(table)
+		must(t, a.Save(file))
+		a.ForgetDenial(table)
+		must(t, a.Save(file))
+		wantCause(t, a.Tracker, want)
+		wantCause(t, startStandby(t, file), want)
+	}
+}
+
+func (a *agent) compare(seconds int, finding copylag.Finding) {
+	a.NoteComparison(table, copylag.Comparison{Began: at(seconds), Version: 7, Finding: finding})
+}
+
+// TestComparison_SuspendsUptimeLimit ensures that no time counts while comparisons succeed, and that it does once they fail.
+func TestComparison_SuspendsUptimeLimit(t *testing.T) {
+	for _, finding := range []copylag.Finding{copylag.FoundEqual, copylag.FoundNothingYet, copylag.FoundLag} {
+		a := newAgent()
+		answer(a.Tracker, 0, copylag.NoDifference)
+		a.compare(30, finding)
+		answer(a.Tracker, 31, copylag.NoDifference)
+		answer(a.Tracker, 3000, copylag.NoDifference)
+		a.StopComparing(table)
+		answer(a.Tracker, 3600, copylag.NoDifference)
+		answer(a.Tracker, 3719, copylag.NoDifference)
+		wantCause(t, a.Tracker, copylag.NotBehind)
+		answer(a.Tracker, 3720, copylag.NoDifference)
+		wantCause(t, a.Tracker, copylag.KeptAnswering)
+	}
+}
+
+// TestComparison_Findings ensures what each finding makes of a difference that Postfix has seen at second 10.
+func TestComparison_Findings(t *testing.T) {
+	for _, test := range []struct {
+		seen    copylag.Difference
+		began   int
+		finding copylag.Finding
+		want    copylag.Cause
+	}{
+		{seen: copylag.NoDifference, began: 11, finding: copylag.FoundChange, want: copylag.KeyChanged},
+		{seen: copylag.NoDifference, began: 11, finding: copylag.FoundDeletion, want: copylag.KeyDeleted},
+		{seen: copylag.ChangedKey, began: 11, finding: copylag.FoundEqual, want: copylag.NotBehind},
+		{seen: copylag.ChangedKey, began: 9, finding: copylag.FoundEqual, want: copylag.KeyChanged},
+		{seen: copylag.ChangedKey, began: 11, finding: copylag.FoundNothingYet, want: copylag.KeyChanged},
+		{seen: copylag.ChangedKey, began: 11, finding: copylag.FoundEmptied, want: copylag.KeyChanged},
+		{seen: copylag.DeletedKey, began: 11, finding: copylag.FoundEmptied, want: copylag.NotBehind},
+		{seen: copylag.DeletedKey, began: 11, finding: copylag.FoundLag, want: copylag.KeyDeleted},
+	} {
+		a := newAgent()
+		a.compare(0, copylag.FoundEqual)
+		answer(a.Tracker, 10, test.seen)
+		a.compare(test.began, test.finding)
+		if got := a.Record(table).Cause(); got != test.want {
+			t.Errorf("%+v: the cause is %v", test, got)
+		}
+	}
+}
+
+func newAgentWithVersion(version uint64) *agent {
+	a := newAgent()
+	a.UseVersions(func(string) uint64 { return version })
+	return a
+}
+
+// TestSighting ensures that only an own difference is published, and that it counts for the same and older versions of the copy.
+func TestSighting(t *testing.T) {
+	witness := newAgentWithVersion(7)
+	answer(witness.Tracker, 0, copylag.NoDifference)
+	answer(witness.Tracker, 120, copylag.NoDifference)
+	witness.NoteDenial(table)
+	if sighting, exists := witness.Sighting(table); exists {
+		t.Errorf("without a difference, %+v is published", sighting)
+	}
+
+	answer(witness.Tracker, 130, copylag.ChangedKey)
+	witness.NoteWithheldAnswers(table, 7, 8)
+	witness.NoteWithheldAnswers(table, 9, 10) // A sync has written version 9.
+	sighting, _ := witness.Sighting(table)
+	for version, want := range map[uint64]copylag.Cause{6: copylag.KeyChanged, 8: copylag.KeyChanged, 9: copylag.NotBehind} {
+		peer := newAgentWithVersion(version)
+		peer.NoteSighting(table, sighting)
+		wantCause(t, peer.Tracker, want)
+		if repeated, exists := peer.Sighting(table); exists {
+			t.Errorf("the peer publishes %+v", repeated)
+		}
+	}
+}
+
+// TestFile_OfRelease3 ensures that the evidence in a file of release 3.0.0 counts, until a comparison has refuted it.
+func TestFile_OfRelease3(t *testing.T) {
+	file := newFile(t)
+	_, err := file.WriteString(`{"alias":{"last_sync":"2027-01-08T09:00:00Z","generation":3,"answer_time":121000000000,` +
+		`"last_answer":"2027-01-08T09:05:00Z","changed_key":true}}` + "\n")
+	must(t, err)
+	a := newAgent()
+	must(t, a.Load(file))
+	wantCause(t, a.Tracker, copylag.KeptAnswering)
+	a.compare(0, copylag.FoundEqual)
+	must(t, a.Save(file))
+	wantCause(t, startStandby(t, file), copylag.NotBehind)
+}

@@ -35,7 +35,8 @@ type site struct {
 	agents sync.Map                     // of *agent, by node name
 	starts map[*clustertest.Node]func() // how each agent was last started
 
-	hasOriginals bool // Postfix asks the server of each source first
+	hasOriginals   bool        // Postfix asks the server of each source first
+	dropsQuestions atomic.Bool // no node answers a question about sources
 
 	database *sourcetest.Database // see simulateDatabase
 	server   *sourcetest.Server   // db1
@@ -95,6 +96,9 @@ func (s *site) answer(ctx context.Context, name string, topic cluster.Topic, fro
 	}
 	if topic == cluster.TopicBoard {
 		return a.board.Answer(ctx, from, question)
+	}
+	if s.dropsQuestions.Load() {
+		return nil, cluster.ErrClosed
 	}
 	return a.coordinator.Answer(ctx, from, question)
 }
@@ -168,7 +172,18 @@ func (s *site) startWith(node *clustertest.Node, sources []sourcesync.Table, wat
 	a.SetWatchedFiles(watched)
 	a.board = board.Open(node.Node, filepath.Join(s.dir, "board-"+node.Name()), slog.New(slog.DiscardHandler))
 	a.coordinator = a.Join(a.service, a.board)
-	s.run(node, a, a.board.Run, a.coordinator.Run)
+	s.run(node, a, a.board.Run, a.coordinator.Run, a.updateLags(sources))
+}
+
+// updateLags returns the job with which the real agent tells its tracker whether the syncs work.
+func (a *agent) updateLags(sources []sourcesync.Table) func(context.Context) {
+	return func(ctx context.Context) {
+		task.Every(ctx, time.Second, func() {
+			for _, table := range sources {
+				a.Lags().UpdateSyncState(table.Table)
+			}
+		})
+	}
 }
 
 func (s *site) agent(node *clustertest.Node) *agent {

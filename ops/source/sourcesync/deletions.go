@@ -39,9 +39,10 @@ type deletionCase struct {
 type deletionVerdict int
 
 const (
-	upToLimit deletionVerdict = iota // what max-removal allows
+	upToLimit       deletionVerdict = iota // what max-removal allows; a sync that exceeds it is refused whole
+	upToLimitOrNone                        // the same, but a sync that exceeds it still makes its other changes (helddeletions.go)
 	anything
-	nothing // the table is emptied
+	nothingBecauseEmptied
 )
 
 func (c deletionCase) verdict() deletionVerdict {
@@ -50,9 +51,11 @@ func (c deletionCase) verdict() deletionVerdict {
 	case c.isForced:
 		return anything
 	case c.hasLostAll && looksLikeAccident && c.settings.HasRemovalLimit():
-		return nothing
+		return nothingBecauseEmptied
 	case c.isStandIn && c.settings.MaxRemoval == 0:
 		return anything
+	case c.isStandIn:
+		return upToLimitOrNone
 	default:
 		return upToLimit
 	}

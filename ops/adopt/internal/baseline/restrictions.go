@@ -6,20 +6,22 @@ package baseline
 //   - Older releases replaced reject_unauth_destination with defer_unauth_destination, and listed that in Record.Deferrals.
 //   - This release inserts the defer lookup (package stale): check_recipient_access proxy:raft:postraft.defer.
 //
-// This file undoes whichever of those changes should not stay.
+// This file undoes whichever of those changes should not stay. For a revert, it also removes the class of the restart stamp.
 
 import (
 	"regexp"
+	"slices"
 
 	"postraft/dict"
+	"postraft/ops/postfix/stamp"
 )
 
-// deferLookup matches both forms of the defer lookup, with the separators after it:
+// deferLookup matches both forms of the defer lookup, with the separator after it:
 //
 //	check_recipient_access proxy:raft:postraft.defer,
 //	proxy:raft:postraft.defer,      in proxy_read_maps, and in the two restriction lists where that check is the default
 var deferLookup = regexp.MustCompile(
-	`((?i:check_recipient_access)[\s,]+)?proxy:` + dict.RaftType + `:` + regexp.QuoteMeta(dict.DeferTable) + `([\s,]+|$)`)
+	`((?i:check_recipient_access)[\s,]+)?proxy:` + dict.RaftType + `:` + regexp.QuoteMeta(dict.DeferTable) + `(\s*,\s*|\s+|$)`)
 
 // correctRestrictions leaves at most one of the two changes in place. A later step inserts the defer lookup where it is missing.
 func (b *Baseline) correctRestrictions() {
@@ -59,6 +61,18 @@ func (b *Baseline) removeDeferLookups() {
 		without := deferLookup.ReplaceAllString(parameter.Raw, "")
 		if without != parameter.Raw {
 			b.Settings.Set(parameter, without)
+		}
+	}
+}
+
+// removeRestartStamp removes the restriction class that names the restart stamp, whoever has written it. The site's own classes stay.
+func (b *Baseline) removeRestartStamp() {
+	for _, parameter := range slices.Clone(b.Settings.Parameters) {
+		switch {
+		case parameter.Name == stamp.RestartClass:
+			b.Settings.Remove(parameter)
+		case stamp.HasRestartClass(parameter.Raw): // smtpd_restriction_classes, or a parameter to which it refers
+			b.Settings.Set(parameter, stamp.WithoutRestartClass(parameter.Raw))
 		}
 	}
 }
