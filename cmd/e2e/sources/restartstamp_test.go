@@ -4,10 +4,12 @@ package sources
 // domain changes.
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"slices"
 	"strings"
+	"syscall"
 	"testing"
 
 	"postraft/cmd/e2e/internal/clitest"
@@ -34,6 +36,48 @@ own = permit
 	r.Start()
 	startAgentsFor(t, 1, []*mailRelay{r})
 	return r
+}
+
+// startMigratedRestartRelay starts a migrated relay that has a mailbox domain already, because the first one would not count as new.
+func startMigratedRestartRelay(t *testing.T) *mailRelay {
+	r := startRestartRelay(t)
+	r.Write("domains", "old.test OK\n")
+	r.Adopt()
+	kit.AwaitCaughtUp(t, r.Agent)
+	return r
+}
+
+// awaitReloadAdvice waits until the agent does not rely on the stamp.
+func (r *mailRelay) awaitReloadAdvice() {
+	r.t.Helper()
+	testkit.Eventually(r.t, "put advises a reload", func() error {
+		if out, _ := r.Agent.Command("", "put", "domains", "new.test", "OK", "--dry-run"); !strings.Contains(out, "postfix reload") {
+			return fmt.Errorf("put says: %s", out)
+		}
+		return nil
+	})
+}
+
+// reloadAndWait reloads Postfix, and waits until the old smtpd(8) has exited, and a new queue manager runs.
+func (r *mailRelay) reloadAndWait() {
+	r.t.Helper()
+	old := slices.Concat(r.Daemons("qmgr"), r.Daemons("smtpd"))
+	r.Reload()
+	kit.AwaitExit(r.t, old...)
+	testkit.Eventually(r.t, "a new queue manager", func() error {
+		if len(r.Daemons("qmgr")) == 0 {
+			return errors.New("none is running")
+		}
+		return nil
+	})
+}
+
+// startNewSMTPD replaces smtpd(8) by a process that has read the files as they are now.
+func (r *mailRelay) startNewSMTPD() {
+	r.t.Helper()
+	r.reloadAndWait()
+	_, err := kit.Dialog(r.SMTP, "HELO far.test")
+	kit.Must(r.t, err)
 }
 
 func (r *mailRelay) wantRcpt(recipient, code string) {
@@ -116,19 +160,11 @@ func TestRestartStamp_DomainsWorkAtOnce(t *testing.T) {
 func TestRestartStamp_OldTemplate(t *testing.T) {
 	testkit.Long(t)
 	t.Parallel()
-	r := startRestartRelay(t)
-	r.Write("domains", "old.test OK\n")
-	r.Adopt()
-	kit.AwaitCaughtUp(t, r.Agent)
+	r := startMigratedRestartRelay(t)
 	r.MustRun("postconf", "-e", "smtpd_restriction_classes = own")
 	r.MustRun("postconf", "-X", "postraft_restart")
 	r.Reload()
-	testkit.Eventually(t, "the agent notices the template", func() error {
-		if out, _ := r.Agent.Command("", "put", "domains", "new.test", "OK", "--dry-run"); !strings.Contains(out, "postfix reload") {
-			return fmt.Errorf("put says: %s", out)
-		}
-		return nil
-	})
+	r.awaitReloadAdvice()
 
 	r.wantRcpt("ann@new.test", "554")
 	r.changeEverywhere("put", "domains", "new.test", "OK")
@@ -137,4 +173,67 @@ func TestRestartStamp_OldTemplate(t *testing.T) {
 	r.Adopt("--repair")
 	testkit.Eventually(t, "no domain is new", func() error { return r.send("mistyped@new.test", "550") })
 	r.wantRcpt("ann@new.test", "250")
+}
+
+// TestRestartStamp_UnopenedStamp ensures that a new domain is deferred, and never rejected, for as long as an smtpd(8) may not have the stamp
+// open. After a reload, the stamp must work again.
+func TestRestartStamp_UnopenedStamp(t *testing.T) {
+	t.Parallel()
+	faults := map[string]func(r *mailRelay){
+		"an empty file": func(r *mailRelay) {
+			kit.Must(r.t, os.Truncate(r.restartStampFile(), 0))
+			r.startNewSMTPD()
+		},
+		"a file with garbage": func(r *mailRelay) {
+			kit.Must(r.t, os.WriteFile(r.restartStampFile(), []byte(strings.Repeat("garbage\n", 2000)), 0o644))
+			r.startNewSMTPD()
+		},
+		"a file that is put back": func(r *mailRelay) {
+			file := r.restartStampFile()
+			kit.Must(r.t, os.Rename(file, file+".moved"))
+			r.startNewSMTPD()
+			kit.Must(r.t, os.Rename(file+".moved", file))
+		},
+		"a new main.cf without a reload": func(r *mailRelay) {
+			r.MustRun("postconf", "-e", "smtpd_restriction_classes = own")
+			r.startNewSMTPD()
+			r.MustRun("postconf", "-e", "smtpd_restriction_classes = postraft_restart, own")
+		},
+		// master(8) passes the old options also to an smtpd that starts later.
+		"a new master.cf without a reload": func(r *mailRelay) {
+			masterCF := string(clitest.ReadFile(r.t, r.File("master.cf")))
+			r.Write("master.cf", strings.Replace(masterCF, "-o max_use=1000", "-o max_use=1000 -o smtpd_restriction_classes=own", 1))
+			r.reloadAndWait()
+			r.Write("master.cf", masterCF)
+		},
+	}
+	for name, causeFault := range faults {
+		t.Run(name, func(t *testing.T) {
+			testkit.Long(t)
+			t.Parallel()
+			r := startMigratedRestartRelay(t)
+			r.Agent.End(syscall.SIGTERM) // The agent would otherwise repair the file before smtpd starts.
+			causeFault(r)
+			r.Agent.Start()
+			r.Agent.AwaitReady(1)
+			r.awaitFrontEnd()
+			kit.AwaitCaughtUp(t, r.Agent)
+
+			r.awaitRejection("ann@new.test")
+			r.changeEverywhere("put", "domains", "new.test", "OK")
+			r.wantRcpt("ann@new.test", "450")
+
+			r.reloadAndWait()
+			testkit.Eventually(t, "no domain is new", func() error { return r.send("mistyped@new.test", "550") })
+			r.awaitRejection("ann@newer.test")
+			r.changeEverywhere("put", "domains", "newer.test", "OK")
+			r.wantRcpt("ann@newer.test", "550") // The domain is known, and has no such mailbox.
+		})
+	}
+}
+
+// awaitRejection waits until smtpd(8) rejects an address in a foreign domain. It defers the address while the agent is catching up.
+func (r *mailRelay) awaitRejection(recipient string) {
+	r.t.Helper()
+	testkit.Eventually(r.t, "the rejection of "+recipient, func() error { return r.send(recipient, "554") })
 }

@@ -2,6 +2,7 @@ package fsutil
 
 import (
 	"io/fs"
+	"time"
 
 	"golang.org/x/sys/unix"
 )
@@ -29,4 +30,13 @@ func StampOf(path string) (Stamp, error) {
 		Changed: stat.Ctim.Nano(),
 	}
 	return stamp, nil
+}
+
+// ChangedAt returns the change time of a file. Unlike the modification time, it also shows when an old file was copied or moved into place.
+func ChangedAt(path string) (time.Time, error) {
+	stamp, err := StampOf(path)
+	if err != nil {
+		return time.Time{}, err
+	}
+	return time.Unix(0, stamp.Changed), nil
 }

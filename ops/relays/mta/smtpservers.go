@@ -1,7 +1,7 @@
 package mta
 
-// An smtpd(8) process that has started while its restart stamp (package stamp) was missing does not exit when the stamp is replaced. This
-// file answers the two questions that the agent has about a missing stamp: whether to build it, and when such processes are gone.
+// An smtpd(8) process that has not opened its restart stamp (package stamp) does not exit when the stamp is replaced. This file tells the
+// agent whether to build a stamp, and whether such processes may be left.
 
 import (
 	"context"
@@ -27,15 +27,31 @@ func (h *Host) NamesRestartStamp(ctx context.Context, dir string, stamp dict.Nam
 	return slices.Contains(stamps, stamp)
 }
 
+// ConfiguredAt returns when main.cf or master.cf in dir has last changed.
+func (*Host) ConfiguredAt(dir string) (time.Time, error) {
+	mainChangedAt, err := fsutil.ChangedAt(filepath.Join(dir, "main.cf"))
+	if err != nil {
+		return time.Time{}, err
+	}
+	masterChangedAt, err := fsutil.ChangedAt(filepath.Join(dir, "master.cf"))
+	if err == nil && masterChangedAt.After(mainChangedAt) { // A container may share only main.cf with the agent.
+		return masterChangedAt, nil
+	}
+	return mainChangedAt, nil
+}
+
 // HasSMTPServerFrom reports whether the instance in dir still has an smtpd(8) process that started before a time. isKnown is false if its
 // processes are not visible.
+//
+// An instance that has not been reloaded since master.cf changed counts as having one, because it starts each smtpd with the old options.
 func (h *Host) HasSMTPServerFrom(ctx context.Context, dir string, before time.Time) (exists, isKnown bool) {
 	instance, err := h.LastGoodIn(ctx, dir)
 	if err != nil {
 		return false, false
 	}
 	defer instance.Close()
-	pidFile := filepath.Join(instance.Config.Value("queue_directory"), "pid", "master.pid")
+	queueDir := instance.Config.Value("queue_directory")
+	pidFile := filepath.Join(queueDir, "pid", "master.pid")
 	if fsutil.IsMissing(pidFile) {
 		return false, !instance.mayBeInOtherContainer
 	}
@@ -43,7 +59,24 @@ func (h *Host) HasSMTPServerFrom(ctx context.Context, dir string, before time.Ti
 	if err != nil {
 		return false, false
 	}
-	return includesSMTPServerFrom(daemons, before)
+	exists, isKnown = includesSMTPServerFrom(daemons, before)
+	if exists || !isKnown {
+		return exists, isKnown
+	}
+	return hasOutdatedMaster(dir, queueDir)
+}
+
+// hasOutdatedMaster reports whether the master.cf in dir has changed since Postfix was last started or reloaded.
+func hasOutdatedMaster(dir, queueDir string) (isOutdated, isKnown bool) {
+	changedAt, err := fsutil.ChangedAt(filepath.Join(dir, "master.cf"))
+	if err != nil {
+		return false, false
+	}
+	reloadedAt, err := queueManagerStart(queueDir)
+	if err != nil {
+		return false, false
+	}
+	return reloadedAt.Before(changedAt), true
 }
 
 // includesSMTPServerFrom is HasSMTPServerFrom for a list of process IDs.

@@ -94,7 +94,7 @@ type state struct {
 func New(config Config) *Restarter {
 	r := &Restarter{
 		config: config,
-		stamps: stampWriter{files: config.Files, postfix: config.Postfix, builtAt: map[Stamp]time.Time{}},
+		stamps: stampWriter{files: config.Files, postfix: config.Postfix, usableSince: map[Stamp]time.Time{}},
 		wakeCh: make(chan struct{}, 1),
 	}
 	r.progress.Store(&progress{outdatedCh: make(chan struct{})})
@@ -119,7 +119,10 @@ func (r *Restarter) check(ctx context.Context, previous state) state {
 	if len(stamps) == 0 {
 		return state{seen: next.seen}
 	}
-	next.isDue = previous.isDue || needsRestart(previous.seen, next.seen) || r.stamps.isAnyMissing(ctx, stamps)
+	if !hasSameStamps(previous.seen, next.seen) {
+		r.stamps.noteNewlyConfigured(ctx, stamps)
+	}
+	next.isDue = previous.isDue || needsRestart(previous.seen, next.seen) || r.stamps.needsBuild(ctx, stamps)
 	if next.isDue && time.Since(previous.attemptedAt) >= restartInterval {
 		next.err = r.stamps.replaceAll(ctx, stamps)
 		next.attemptedAt = time.Now()
@@ -128,10 +131,15 @@ func (r *Restarter) check(ctx context.Context, previous state) state {
 	return next
 }
 
+// hasSameStamps reports whether Postfix's configuration says the same about the stamps in two views.
+func hasSameStamps(before, after View) bool {
+	return slices.Equal(before.Stamps, after.Stamps) && before.AreStampsComplete == after.AreStampsComplete
+}
+
 // needsRestart reports whether an smtpd(8) that has started with one view may remember what is wrong in a later one.
 func needsRestart(before, after View) bool {
 	hasRecovered := func(table string) bool { return !slices.Contains(after.StaleLists, table) }
-	return !slices.Equal(before.Stamps, after.Stamps) ||
+	return !hasSameStamps(before, after) ||
 		slices.ContainsFunc(before.StaleLists, hasRecovered) ||
 		!before.Lists.HasSameDomains(after.Lists)
 }

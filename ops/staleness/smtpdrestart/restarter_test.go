@@ -33,6 +33,7 @@ type fakeHost struct {
 	isReadOnly     bool
 	isReverted     bool
 	hasOldServer   bool
+	configuredAt   time.Time
 	hidesProcesses bool
 	failingMirrors []string
 }
@@ -107,8 +108,12 @@ func (h *fakeHost) SetListsKnownToSMTPD(lists newdomains.Lists) {
 	write(h, &h.knownToSMTPD, lists)
 }
 
-func (h *fakeHost) Exists(context.Context, string, dict.Name) bool {
+func (h *fakeHost) IsIntact(context.Context, string, dict.Name) bool {
 	return !read(h, &h.isMissing)
+}
+
+func (h *fakeHost) ChangedAt(context.Context, string, dict.Name) (time.Time, error) {
+	return time.Time{}, nil
 }
 
 func (h *fakeHost) Build(context.Context, string, dict.Name) error {
@@ -128,6 +133,10 @@ func (h *fakeHost) Replace(dict.Name) error {
 
 func (h *fakeHost) NamesRestartStamp(context.Context, string, dict.Name) bool {
 	return !read(h, &h.isReverted)
+}
+
+func (h *fakeHost) ConfiguredAt(string) (time.Time, error) {
+	return read(h, &h.configuredAt), nil
 }
 
 func (h *fakeHost) HasSMTPServerFrom(context.Context, string, time.Time) (exists, isKnown bool) {
@@ -236,6 +245,34 @@ func TestRestarter_HiddenProcesses(t *testing.T) {
 		synctest.Sleep(stale.NewDomainTime + time.Minute)
 		h.wantKnownToSMTPD("later", "b.test", true)
 	})
+}
+
+// TestRestarter_NewConfiguration ensures that a stamp which a service has just gained counts only once the older processes have exited.
+func TestRestarter_NewConfiguration(t *testing.T) {
+	withHost(t, func(h *fakeHost) {
+		write(h, &h.view.AreStampsComplete, false)
+		synctest.Sleep(time.Minute)
+		write(h, &h.hasOldServer, true)
+		write(h, &h.view.AreStampsComplete, true)
+		h.addAndAwait("b.test")
+		h.wantKnownToSMTPD("before the reload", "b.test", false)
+		write(h, &h.hasOldServer, false)
+		synctest.Sleep(2 * time.Second)
+		h.wantKnownToSMTPD("after the reload", "b.test", true)
+	})
+}
+
+// TestRestarter_AgeOfConfiguration ensures that hidden processes are a reason to wait only if the configuration has changed recently.
+func TestRestarter_AgeOfConfiguration(t *testing.T) {
+	for age, wantKnown := range map[time.Duration]bool{time.Minute: false, stale.NewDomainTime + time.Minute: true} {
+		withHost(t, func(h *fakeHost) {
+			write(h, &h.hidesProcesses, true)
+			write(h, &h.configuredAt, time.Now().Add(-age))
+			write(h, &h.view.Stamps, []smtpdrestart.Stamp{{ConfigDir: "/etc/postfix-other"}})
+			h.addAndAwait("b.test")
+			h.wantKnownToSMTPD("after "+age.String(), "b.test", wantKnown)
+		})
+	}
 }
 
 // TestRestarter_VisibleProcess ensures that no time limit overrules an old smtpd(8) that is seen to run, as with a large max_use.
