@@ -15,6 +15,7 @@ import (
 	"postraft/cmd/e2e/internal/clitest"
 	"postraft/cmd/internal/kit"
 	"postraft/dict/base/testkit"
+	"postraft/ops/api"
 	"postraft/ops/postfix/dbfile"
 	"postraft/ops/postfix/stamp"
 )
@@ -47,11 +48,12 @@ func startMigratedRestartRelay(t *testing.T) *mailRelay {
 	return r
 }
 
-// awaitReloadAdvice waits until the agent does not rely on the stamp.
-func (r *mailRelay) awaitReloadAdvice() {
+// awaitReloadAdvice waits until put does or does not advise a reload for a new domain, which shows whether the agent relies on the stamp.
+func (r *mailRelay) awaitReloadAdvice(isWanted bool) {
 	r.t.Helper()
-	testkit.Eventually(r.t, "put advises a reload", func() error {
-		if out, _ := r.Agent.Command("", "put", "domains", "new.test", "OK", "--dry-run"); !strings.Contains(out, "postfix reload") {
+	testkit.Eventually(r.t, "the agent has judged the stamp", func() error {
+		out, _ := r.Agent.Command("", "put", "domains", "new.test", "OK", "--dry-run")
+		if strings.Contains(out, "postfix reload") != isWanted {
 			return fmt.Errorf("put says: %s", out)
 		}
 		return nil
@@ -119,6 +121,7 @@ func TestRestartStamp_DomainsWorkAtOnce(t *testing.T) {
 	template := r.Agent.Must("", "adopt", "--lines", "template", "--config-dir", r.Config())
 	clitest.Has(t, template, "smtpd_restriction_classes=postraft_restart, own\n", "\npostraft_restart = check_client_access ")
 	kit.AwaitCaughtUp(t, r.Agent)
+	r.awaitReloadAdvice(false)
 
 	r.wantRcpt("ann@new.test", "554")
 	r.changeEverywhere("put", "domains", "new.test", "OK")
@@ -164,7 +167,7 @@ func TestRestartStamp_OldTemplate(t *testing.T) {
 	r.MustRun("postconf", "-e", "smtpd_restriction_classes = own")
 	r.MustRun("postconf", "-X", "postraft_restart")
 	r.Reload()
-	r.awaitReloadAdvice()
+	r.awaitReloadAdvice(true)
 
 	r.wantRcpt("ann@new.test", "554")
 	r.changeEverywhere("put", "domains", "new.test", "OK")
@@ -230,6 +233,28 @@ func TestRestartStamp_UnopenedStamp(t *testing.T) {
 			r.wantRcpt("ann@newer.test", "550") // The domain is known, and has no such mailbox.
 		})
 	}
+}
+
+// TestRestartStamp_LostClass ensures that the status reports a list of classes that has lost the stamp, and that a repair ends that.
+func TestRestartStamp_LostClass(t *testing.T) {
+	testkit.Long(t)
+	t.Parallel()
+	r := startMigratedRestartRelay(t)
+	r.MustRun("postconf", "-e", "smtpd_restriction_classes = own")
+	r.awaitWarning("has lost the restriction class postraft_restart", true)
+	r.Adopt("--repair")
+	r.awaitWarning("no longer as it was migrated", false)
+}
+
+// awaitWarning waits until the status has, or does not have, a warning with a text.
+func (r *mailRelay) awaitWarning(text string, isWanted bool) {
+	r.t.Helper()
+	r.Agent.AwaitStatus(fmt.Sprintf("the presence of %q is %v", text, isWanted), func(status api.Status) error {
+		if strings.Contains(strings.Join(status.Warnings, "\n"), text) != isWanted {
+			return fmt.Errorf("the warnings are %q", status.Warnings)
+		}
+		return nil
+	})
 }
 
 // awaitRejection waits until smtpd(8) rejects an address in a foreign domain. It defers the address while the agent is catching up.

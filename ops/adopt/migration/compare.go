@@ -14,6 +14,7 @@ import (
 	"postraft/ops/postfix/cfedit"
 	"postraft/ops/postfix/dbfile"
 	"postraft/ops/postfix/frontend"
+	"postraft/ops/postfix/stamp"
 )
 
 // Live is the present configuration of a Postfix instance and its agent.
@@ -53,6 +54,7 @@ func Compare(record *Record, live Live) []Difference {
 		compareReplacements(record, live),
 		compareAssignments(record, live),
 		compareOverrides(record, live),
+		compareRestartClass(live),
 		compareAgent(record, live))
 }
 
@@ -99,6 +101,18 @@ func compareAssignments(record *Record, live Live) []Difference {
 		}
 	}
 	return differences
+}
+
+// compareRestartClass reports a class for the restart stamp that main.cf still defines, but no longer lists. The record does not say whether
+// the migration has added the stamp, so only the definition shows that. A relay that has never had the stamp is not reported.
+func compareRestartClass(live Live) []Difference {
+	_, isDefined := stamp.InRestartDefinition(live.expand("$" + stamp.RestartClass))
+	if !isDefined || stamp.HasRestartClass(live.Parameter(stamp.ClassesParameter)) {
+		return nil
+	}
+	text := fmt.Sprintf("%s in main.cf has lost the restriction class %s, so a change of a domain may need a reload of Postfix",
+		stamp.ClassesParameter, stamp.RestartClass)
+	return []Difference{{Text: text, Impact: api.ImpactNone}}
 }
 
 func compareAgent(record *Record, live Live) []Difference {

@@ -99,6 +99,10 @@ func TestCompare(t *testing.T) {
 		"virtual_alias_maps = proxy:raft:virtual regexp:/etc/virtual hash:/etc/other": "",
 		"alias_maps = hash:/m/aliases": "",
 
+		"smtpd_restriction_classes = mine": "",
+		"smtpd_restriction_classes = mine postraft_restart\npostraft_restart = check_client_access hash:/m/a.stamp": "",
+		"smtpd_restriction_classes = mine\npostraft_restart = check_client_access hash:/m/a.stamp":                  "lost the restriction class",
+
 		"address_verify_map = proxy:raft:verify\nproxywrite unix - - n - 1 postraft_proxymap --standby --data-dir /other": "",
 
 		"virtual_alias_maps = proxy:raft:virtual hash:/etc/virtual":   "again, beside table virtual",
