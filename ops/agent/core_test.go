@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"postraft/cluster"
 	"postraft/dict/base/testkit"
@@ -39,6 +40,7 @@ func (noFeatures) prepareFrontEnd(context.Context, *master.FrontEnd) {}
 func (noFeatures) canEndStandby() bool                               { return true }
 func (noFeatures) featureWarnings() []api.Warning                    { return nil }
 func (noFeatures) addStatus(*api.Status)                             {}
+func (noFeatures) hasRestartedSMTPD(string, time.Time) bool          { return false }
 func (noFeatures) tableUses(string, string) []api.TableUse           { return nil }
 func (noFeatures) newService(config service.Config) server.Config {
 	config.Sources = noSources{}

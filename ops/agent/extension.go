@@ -2,6 +2,7 @@ package agent
 
 import (
 	"context"
+	"time"
 
 	"postraft/cluster"
 	"postraft/ops/agent/config"
@@ -65,6 +66,9 @@ type statusHooks interface {
 
 	// addStatus completes a status that already has all warnings of the core and of featureWarnings.
 	addStatus(status *api.Status)
+
+	// hasRestartedSMTPD reports whether every smtpd(8) of the Postfix in configDir has been made to exit after a time.
+	hasRestartedSMTPD(configDir string, after time.Time) bool
 
 	// tableUses returns the uses of a raft table on this relay that only the features know of. node is the name of this node.
 	tableUses(node, table string) []api.TableUse

@@ -112,6 +112,10 @@ func (f *features) addStatus(status *api.Status) {
 	status.Mirrors = f.mirrors.States()
 }
 
+func (f *features) hasRestartedSMTPD(configDir string, after time.Time) bool {
+	return f.restarts.Load().HasRestarted(configDir, after)
+}
+
 // tableUses reports if a raft table is answering in place of a database, so that nobody drops it.
 func (f *features) tableUses(node, table string) []api.TableUse {
 	return f.databases.Fallbacks().TableUses(node, table)

@@ -58,10 +58,13 @@ func (a *agent) Members(ctx context.Context) ([]cluster.Member, error) {
 }
 
 // deferralWarnings returns a warning for each Postfix instance that has had lookups deferred since it
-// last reloaded.
+// last reloaded. It omits an instance whose smtpd(8) processes have been restarted since, because their caches are gone.
 func (a *agent) deferralWarnings() []api.Warning {
 	var warnings []api.Warning
 	for _, deferral := range a.frontEnds.Deferrals() {
+		if a.features.hasRestartedSMTPD(deferral.ConfigDir, deferral.Last) {
+			continue
+		}
 		warnings = append(warnings, api.Warning{
 			Kind: api.WarnDeferred,
 			Text: fmt.Sprintf("lookups were deferred at %s and Postfix has not reloaded since, so smtpd may still answer 451 from its own cache",

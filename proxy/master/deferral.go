@@ -13,8 +13,8 @@ import (
 )
 
 // smtpd(8) caches the results of trivial-rewrite(8), temporary failures included, so it can keep answering 451 after
-// lookups work again. Only a reload of Postfix ends that at once. This file tracks whether a lookup has been deferred
-// since the last reload, so that the agent can advise one.
+// lookups work again. Only a restart of smtpd ends that at once. This file tracks whether a lookup has been deferred
+// since the last reload of Postfix, so that the agent can advise one, unless it has restarted smtpd itself.
 
 // maxDeferralRecord is more than the length of any record that DeferralFile.Record writes.
 const maxDeferralRecord = 256
@@ -107,9 +107,30 @@ func (s *Status) epoch() (string, error) {
 // NoteDeferral records that the agent has deferred a lookup of this front end's service. It never blocks. The next
 // heartbeat tells the front end.
 func (f *FrontEnd) NoteDeferral() {
-	if f.deferred.Load() == nil {
-		f.deferred.CompareAndSwap(nil, new(time.Now()))
+	now := time.Now()
+	f.deferred.CompareAndSwap(nil, &now)
+	f.lastDeferred.Store(&now)
+}
+
+// lastDeferral returns when the agent has last deferred a lookup of this front end, or zero if it has deferred none.
+func (f *FrontEnd) lastDeferral() time.Time {
+	noted := f.lastDeferred.Load()
+	if noted == nil {
+		return time.Time{}
 	}
+	return *noted
+}
+
+// noteLastDeferralLocked adds the last deferral of a front end to those of its instance, where it outlasts the front end.
+func (f *FrontEnds) noteLastDeferralLocked(front *FrontEnd) {
+	if front.Write {
+		return
+	}
+	if f.lastDeferrals == nil {
+		f.lastDeferrals = map[string]time.Time{}
+	}
+	times := []time.Time{f.lastDeferrals[front.ConfigDir], front.firstDeferral(), front.lastDeferral()}
+	f.lastDeferrals[front.ConfigDir] = slices.MaxFunc(times, time.Time.Compare)
 }
 
 // firstDeferral returns when the first lookup since the last reload of Postfix was deferred, or zero if none was.
@@ -128,6 +149,9 @@ func (f *FrontEnd) firstDeferral() time.Time {
 type Deferral struct {
 	ConfigDir string    // of the instance
 	First     time.Time // when the first lookup was deferred
+
+	// Last is the latest deferral that the agent knows of. A front end that works without the agent records only its first one.
+	Last time.Time
 }
 
 // Deferrals returns one element for each affected instance that has a connected front end, sorted by directory.
@@ -135,11 +159,14 @@ type Deferral struct {
 func (f *FrontEnds) Deferrals() []Deferral {
 	f.mu.Lock()
 	defer f.mu.Unlock()
+	for front := range f.open {
+		f.noteLastDeferralLocked(front)
+	}
 	var deferrals []Deferral
 	for front := range f.open {
 		first := front.firstDeferral()
 		if !front.Write && !first.IsZero() {
-			deferrals = append(deferrals, Deferral{ConfigDir: front.ConfigDir, First: first})
+			deferrals = append(deferrals, Deferral{ConfigDir: front.ConfigDir, First: first, Last: f.lastDeferrals[front.ConfigDir]})
 		}
 	}
 	slices.SortFunc(deferrals, func(a, b Deferral) int {

@@ -38,6 +38,8 @@ type FrontEnds struct {
 	links sync.WaitGroup // goroutines that read from and write to links
 	mu    sync.Mutex
 	open  map[*FrontEnd]struct{} // guarded by mu; nil after Close
+
+	lastDeferrals map[string]time.Time // by configuration directory; guarded by mu; may be nil
 }
 
 // A FrontEnd is the agent's end of a link.
@@ -51,7 +53,9 @@ type FrontEnd struct {
 	connected time.Time
 	gone      chan struct{} // closed when the link has ended
 
-	deferred atomic.Pointer[time.Time] // see NoteDeferral
+	// These are the first and the last call of NoteDeferral.
+	deferred     atomic.Pointer[time.Time]
+	lastDeferred atomic.Pointer[time.Time]
 
 	isAgentReady func() bool
 	lastClient   atomic.Uint64 // number of the last connection that was shared
@@ -141,6 +145,7 @@ func (f *FrontEnds) handle(ctx context.Context, front *FrontEnd) {
 		defer close(front.gone)
 		front.readStockConns()
 		f.mu.Lock()
+		f.noteLastDeferralLocked(front)
 		delete(f.open, front)
 		f.mu.Unlock()
 

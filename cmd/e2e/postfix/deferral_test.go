@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"postraft/cmd/internal/kit"
 	"postraft/dict/base/testkit"
@@ -60,6 +61,11 @@ func TestFrontEnd_Deferrals(t *testing.T) {
 	f.agent.mu.Unlock()
 	lookUp("raft:senders", kit.StatusRetry)
 	wantDeferrals("a report of what the agent has deferred", 1)
+	beforeSecondLookup := time.Now()
+	lookUp("raft:senders", kit.StatusRetry)
+	if got := f.agent.frontEnds.Deferrals(); len(got) != 1 || got[0].Last.Before(beforeSecondLookup) {
+		t.Errorf("deferrals: %+v, want the last one after %v", got, beforeSecondLookup)
+	}
 	testkit.Eventually(t, "the record of the front end", func() error {
 		text, err := os.ReadFile(record)
 		if !strings.HasSuffix(string(text), "\n") {

@@ -302,6 +302,29 @@ func TestBehind_LostPrivilege(t *testing.T) {
 	}
 }
 
+// TestBehind_NoReloadAfterRecovery ensures that the status stops advising a reload once the restart stamp has cleared the cache of smtpd(8).
+func TestBehind_NoReloadAfterRecovery(t *testing.T) {
+	testkit.Long(t)
+	t.Parallel()
+	s := startLagSite(t, "pgsql", 1)
+	admin := s.server.(interface{ Exec(...string) })
+	account := s.account.name
+	admin.Exec("GRANT SELECT ON person TO "+account, "REVOKE pg_read_all_data FROM "+account)
+	s.awaitBehind("domains")
+	s.relay.Restart()
+	s.relay.wantOutcome(kit.Deferred, s.known)
+	const advice = "Postfix has not reloaded since"
+	s.relay.awaitWarning(advice, true)
+	// The agent would miss an outage of less than a second. --wait-all makes it look at the lists of domains now.
+	s.relay.Agent.Must("", "table", "create", "other")
+	s.relay.changeEverywhere("put", "other", "key", "value")
+
+	admin.Exec("GRANT SELECT ON zone TO " + account)
+	syncOnAllReaders(t, s.relay.Agent)
+	s.relay.awaitWarning(advice, false)
+	s.relay.wantOutcome(kit.Delivered, s.known)
+}
+
 // wantFenceToEndDenial ensures that a lost privilege outlasts an outage, until an operator's sync has found the server down.
 func (s *lagSite) wantFenceToEndDenial() {
 	s.t.Helper()

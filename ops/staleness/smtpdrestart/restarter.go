@@ -17,6 +17,7 @@ package smtpdrestart
 import (
 	"context"
 	"maps"
+	"path/filepath"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -80,13 +81,18 @@ type Restarter struct {
 type progress struct {
 	index      uint64
 	outdatedCh chan struct{} // closed when the next progress is published
+
+	// Each smtpd(8) that opens one of the stamps was made to exit after restartedAt. That is zero if some process may have missed it.
+	stamps      []Stamp
+	restartedAt time.Time
 }
 
 // state is what one check passes on to the next.
 type state struct {
 	seen        View
 	isDue       bool
-	attemptedAt time.Time // of the last replacement
+	startedAt   time.Time // of the last replacement
+	attemptedAt time.Time // when the last replacement ended
 	err         error     // of the last replacement
 }
 
@@ -124,6 +130,7 @@ func (r *Restarter) check(ctx context.Context, previous state) state {
 	}
 	next.isDue = previous.isDue || needsRestart(previous.seen, next.seen) || r.stamps.needsBuild(ctx, stamps)
 	if next.isDue && time.Since(previous.attemptedAt) >= restartInterval {
+		next.startedAt = time.Now()
 		next.err = r.stamps.replaceAll(ctx, stamps)
 		next.attemptedAt = time.Now()
 		next.isDue = next.err != nil
@@ -150,10 +157,15 @@ func (r *Restarter) publish(ctx context.Context, current state) {
 	if isThrottled || ctx.Err() != nil {
 		return
 	}
-	r.config.Relay.SetListsKnownToSMTPD(r.listsKnownToSMTPD(ctx, current))
+	knownLists := r.listsKnownToSMTPD(ctx, current)
+	r.config.Relay.SetListsKnownToSMTPD(knownLists)
 	r.config.Warnings.Report(task.Failure{Effect: "smtpd(8) is not restarted when a list of domains changes"}, current.err)
 
-	previous := r.progress.Swap(&progress{index: current.seen.Index, outdatedCh: make(chan struct{})})
+	next := &progress{index: current.seen.Index, outdatedCh: make(chan struct{}), stamps: current.seen.Stamps}
+	if knownLists != nil {
+		next.restartedAt = current.startedAt
+	}
+	previous := r.progress.Swap(next)
 	close(previous.outdatedCh)
 }
 
@@ -189,6 +201,13 @@ func (r *Restarter) awaitNextCheck(ctx context.Context, current state) {
 	untilPoll, cancel := context.WithTimeout(ctx, restartInterval-pause)
 	defer cancel()
 	r.config.AwaitIndex(untilPoll, current.seen.Index+1) // An error only brings the next check forward.
+}
+
+// HasRestarted reports whether every smtpd(8) of the Postfix instance in configDir has been made to exit after a time.
+func (r *Restarter) HasRestarted(configDir string, after time.Time) bool {
+	published := r.progress.Load()
+	hasStamp := slices.ContainsFunc(published.stamps, func(stamp Stamp) bool { return stamp.ConfigDir == filepath.Clean(configDir) })
+	return hasStamp && published.restartedAt.After(after)
 }
 
 // Await waits until no restart is due for the changes up to a log index, which the node must have applied. It returns false if ctx ends

@@ -204,6 +204,30 @@ func TestRestarter_Recovery(t *testing.T) {
 	})
 }
 
+// TestRestarter_HasRestarted ensures that only a later restart counts, and only if it has reached every smtpd(8) of the instance.
+func TestRestarter_HasRestarted(t *testing.T) {
+	withHost(t, func(h *fakeHost) {
+		failedAt := time.Now()
+		want := func(when, configDir string, want bool) {
+			t.Helper()
+			if got := h.restarter.HasRestarted(configDir, failedAt); got != want {
+				t.Errorf("%s: got %v, want %v", when, got, want)
+			}
+		}
+		synctest.Sleep(time.Minute)
+		want("before a restart", "/etc/postfix", false)
+
+		h.addAndAwait("b.test")
+		want("after a restart", "/etc/postfix", true)
+		want("for another instance", "/etc/postfix-other", false)
+
+		write(h, &h.hasOldServer, true)
+		write(h, &h.isMissing, true)
+		h.addAndAwait("c.test")
+		want("with a process that lacks the stamp", "/etc/postfix", false)
+	})
+}
+
 // TestRestarter_Obstacles ensures that no restart is claimed, or waited for, while some smtpd(8) would miss it.
 func TestRestarter_Obstacles(t *testing.T) {
 	for name, setObstacle := range map[string]func(h *fakeHost, isPresent bool){
