@@ -26,6 +26,8 @@ TESTFLAGS = $(TEST_GCFLAGS) -vet=off -count=1 -shuffle=on -p 4 -parallel 4 -time
 TESTRUN = TEST_BUILT_PROGRAMS='$(abspath $(BIN))' $(GO) run ./cmd/internal/testrun -go '$(GO)'
 # The packages without end-to-end tests.
 UNIT_PKGS = $(shell $(GO) list $(PKGS) | grep -Ev '/cmd/(e2e|chaos)')
+# Those of them that run anything concurrently.
+RACE_PKGS = $(shell sh .ci/concurrent '$(GO)' $(UNIT_PKGS))
 
 .PHONY: build run quick test test-all test-race postfix servers lint vet cross staticcheck deadcode docs clean help
 
@@ -59,8 +61,8 @@ postfix servers:
 quick: ## run the unit tests, except the slow ones
 	@$(GO) test -short -vet=off -run '$(value RUN)' $(UNIT_PKGS)
 
-test-race: postfix ## run the unit tests with the race detector
-	@CGO_ENABLED=1 $(TESTRUN) -- -race $(TESTFLAGS) -p 3 $(UNIT_PKGS)
+test-race: postfix ## run the unit tests of the concurrent packages with the race detector
+	@CGO_ENABLED=1 $(TESTRUN) -- -race $(TESTFLAGS) -p 3 $(RACE_PKGS)
 
 lint: vet cross staticcheck deadcode ## run gofmt, go vet, staticcheck and deadcode, and check that the programs compile for other systems
 
