@@ -14,8 +14,8 @@ PROGRAMS   = ./cmd/postraft ./cmd/postraft-proxymap
 BUILDFLAGS = -buildvcs=false -ldflags '-s -w -X main.version=$(VERSION) -X main.commit=$(COMMIT)'
 
 # PKGS and RUN select tests, as in: make test PKGS=./fsm/... RUN=Snapshot
-# The tests of ./proxy mostly wait for timeouts. They come first, because at the end they would leave the processors idle.
-PKGS ?= ./proxy ./...
+# The packages that take longest come first, because at the end they would leave the processors idle.
+PKGS ?= ./proxy ./ops/source/sourcesync ./ops/tables ./...
 RUN  ?=
 # These large packages only drive other programs. Without inlining and debugging data, they compile a fifth faster.
 TEST_DRIVERS = postraft/cmd/e2e/... postraft/cmd/chaos github.com/chromedp/... mvdan.cc/sh/...

@@ -120,6 +120,7 @@ func TestComparison_SuspendsUptimeLimit(t *testing.T) {
 
 // TestComparison_Holds ensures that the deletions which a sync would hold back are no difference.
 func TestComparison_Holds(t *testing.T) {
+	testkit.Long(t)
 	for name, damage := range map[string]func(s *site){
 		"limit": func(s *site) { s.server.Delete("mailbox", "box1") },
 		"emptied": func(s *site) {
@@ -225,6 +226,7 @@ func (s *site) loseQuorum() int {
 
 // TestComparison_Load ensures that each of five nodes without a quorum sends at most a fifth of the reader's queries.
 func TestComparison_Load(t *testing.T) {
+	testkit.Long(t)
 	const period = 80 * time.Second
 	for _, perHour := range []int{0, 14400} {
 		simulateComparisons(t, 5, "db1", func(s *site) {
