@@ -16,6 +16,7 @@ import (
 	"postraft/cluster/internal/disk"
 	"postraft/cluster/internal/event"
 	"postraft/cluster/internal/logbridge"
+	"postraft/cluster/internal/raftfsm"
 	"postraft/cluster/peer"
 	"postraft/dict"
 	"postraft/dict/base/wait"
@@ -65,7 +66,7 @@ func (r *raftNode) start() (err error) {
 	r.leadership, r.endLeadership = context.WithCancel(r.ctx)
 	log := r.disk.Log.ForRaft(r.restartAfterDamage)
 	r.snapshots = &checkedSnapshots{SnapshotStore: r.disk.Snapshots, dir: r.disk.Dir, unreadableCh: make(chan struct{}, 1)}
-	r.Raft, err = raft.NewRaft(c, r.fsm, log, r.disk.Stable, r.snapshots, r.transport)
+	r.Raft, err = raft.NewRaft(c, raftfsm.New(r.fsm), log, r.disk.Stable, r.snapshots, r.transport)
 	if err != nil {
 		return fmt.Errorf("start raft: %w", err)
 	}

@@ -14,6 +14,7 @@ import (
 	"postraft/cluster/gossip"
 	"postraft/cluster/internal/disk"
 	"postraft/cluster/internal/inspect"
+	"postraft/cluster/internal/raftfsm"
 	"postraft/cluster/store"
 	"postraft/fsm"
 )
@@ -155,7 +156,7 @@ func (r *Recovery) replaceConfiguration(stores *store.Stores) ([]fsm.TableInfo, 
 	}
 	machine := fsm.New(fsm.Options{})
 	_, transport := raft.NewInmemTransport("")
-	err := raft.RecoverCluster(r.config(), machine, stores.Log, stores.Stable, stores.Snapshots, transport,
+	err := raft.RecoverCluster(r.config(), raftfsm.New(machine), stores.Log, stores.Stable, stores.Snapshots, transport,
 		raft.Configuration{Servers: []raft.Server{r.self}})
 	if err = errors.Join(err, machine.Err()); err != nil {
 		return nil, fmt.Errorf("recover %s: %w", r.dir, err)

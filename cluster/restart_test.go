@@ -15,6 +15,7 @@ import (
 
 	"postraft/cluster"
 	"postraft/cluster/clustertest"
+	"postraft/cluster/internal/raftfsm"
 	"postraft/cluster/store"
 	"postraft/dict"
 	"postraft/dict/base/testkit"
@@ -124,7 +125,7 @@ func snapshotOf(t *testing.T, donor, to *clustertest.Node, ahead uint64) {
 		if log.Type == raft.LogConfiguration {
 			config, configIndex = raft.DecodeConfiguration(log.Data), i
 		}
-		machine.Apply(&log)
+		machine.Apply(raftfsm.Entry(&log))
 	}
 	stores := openStores(t, to)
 	defer stores.Close()

@@ -15,7 +15,7 @@ import (
 // import. The standard library is open to all. cmd puts the packages together and may import everything.
 var mayImport = map[string][]string{
 	"dict":    {"golang.org/x/text", "golang.org/x/net/idna", "golang.org/x/sys/unix", "github.com/zeebo/xxh3"},
-	"fsm":     {"postraft/dict", "github.com/hashicorp/raft", "github.com/zeebo/xxh3"},
+	"fsm":     {"postraft/dict", "github.com/zeebo/xxh3"},
 	"cluster": {"postraft/fsm", "postraft/dict", "github.com/hashicorp", "go.etcd.io/bbolt", "golang.org/x"},
 	"proxy":   {"postraft/dict", "golang.org/x/sys", "github.com/spf13/pflag", "github.com/hashicorp/golang-lru/v2"},
 	"ops": {"postraft/dict", "postraft/fsm", "postraft/cluster", "postraft/proxy", "golang.org/x/net", "golang.org/x/sys",

@@ -11,8 +11,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/hashicorp/raft"
-
 	"postraft/dict"
 	"postraft/dict/base/testkit"
 	"postraft/fsm/internal/packedtest"
@@ -385,7 +383,7 @@ func BenchmarkApply_Cache(b *testing.B) {
 				}
 				entry := EncodeCommand(&Command{ID: WriteID{ID{3}, i}, Body: w})
 				m.index++
-				m.f.Apply(&raft.Log{Index: m.index, Term: 1, Type: raft.LogCommand, Data: entry})
+				m.f.Apply(&LogEntry{Index: m.index, Term: 1, Data: entry})
 			}
 		})
 	}
@@ -496,7 +494,7 @@ func TestFSM_CheckpointOnce(t *testing.T) {
 	}
 	// Nor do those that come once applying has ended.
 	for i := range uint64(3) {
-		m.f.ApplyBatch([]*raft.Log{{Index: checkpointEvery + 1 + i, Term: 1, Type: raft.LogCommand, Data: []byte("?")}})
+		m.f.ApplyBatch([]*LogEntry{{Index: checkpointEvery + 1 + i, Term: 1, Data: []byte("?")}})
 	}
 	if after := len(m.f.Checkpoints()); m.f.Err() == nil || after != before {
 		t.Errorf("%d checkpoints before applying has ended, %d after; %v", before, after, m.f.Err())

@@ -5,12 +5,17 @@ import (
 	"io"
 	"testing"
 
-	"github.com/hashicorp/raft"
-
 	"postraft/dict"
 	"postraft/fsm"
 	"postraft/fsm/standby"
 )
+
+// A discardSink is an fsm.SnapshotSink that keeps nothing.
+type discardSink struct{ io.Writer }
+
+func (discardSink) ID() string    { return "test" }
+func (discardSink) Close() error  { return nil }
+func (discardSink) Cancel() error { return nil }
 
 // TestFSM_Corruption ensures that each way to save the tables notices a flipped bit, and that the state machine learns of it.
 func TestFSM_Corruption(t *testing.T) {
@@ -22,7 +27,7 @@ func TestFSM_Corruption(t *testing.T) {
 			if err != nil {
 				return err
 			}
-			return snapshot.Persist(&raft.DiscardSnapshotSink{})
+			return snapshot.Persist(discardSink{Writer: io.Discard})
 		},
 		"standby": func(f *fsm.FSM) error {
 			saved := standby.Copy{State: standby.Select(f.State(), func(string) bool { return true })}
@@ -35,7 +40,7 @@ func TestFSM_Corruption(t *testing.T) {
 			&fsm.Write{Ops: []fsm.Op{{Kind: fsm.OpUpdate, Table: "t", Key: []byte("key"), Value: []byte("value")}}},
 		} {
 			index := uint64(i + 1)
-			f.Apply(&raft.Log{Index: index, Data: fsm.EncodeCommand(&fsm.Command{ID: fsm.WriteID{Seq: index}, Body: body})})
+			f.Apply(&fsm.LogEntry{Index: index, Data: fsm.EncodeCommand(&fsm.Command{ID: fsm.WriteID{Seq: index}, Body: body})})
 		}
 		if err := save(f); err != nil || f.Corruption() != nil {
 			t.Fatalf("%s of intact tables: %v, %v", name, err, f.Corruption())

@@ -14,8 +14,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/hashicorp/raft"
-
 	"postraft/dict"
 	"postraft/dict/base/testkit"
 	"postraft/fsm/internal/packedtest"
@@ -90,7 +88,7 @@ func overflowCheckpoints(m *machine) {
 		m.load(ID{3, byte(round)}, "staged", map[string]string{"k": "v"})
 		for m.index%checkpointEvery != 0 {
 			m.index++
-			log := &raft.Log{Index: m.index, Term: m.term, Type: raft.LogNoop}
+			log := &LogEntry{Index: m.index, Term: m.term, IsInternal: true}
 			m.logs = append(m.logs, log)
 			m.f.Apply(log)
 		}

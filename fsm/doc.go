@@ -6,7 +6,7 @@
 // entry.
 //
 // Applying an entry needs only the entry, not a running raft node. A restarting node uses this to replay its own log
-// before it starts raft.
+// before it starts raft. This package does not import the raft library; cluster/internal/raftfsm connects the two.
 //
 // The History records recent changes, for undo, restore and watch. It follows from the log too, but no command depends on it,
 // and it is not part of a Checkpoint. So releases may differ in what they record and evict.

@@ -5,8 +5,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/hashicorp/raft"
-
 	"postraft/dict"
 	"postraft/fsm"
 	"postraft/fsm/packed"
@@ -17,10 +15,9 @@ func applyBody(t *testing.T, machine *fsm.FSM, body fsm.Body) *fsm.Table {
 	t.Helper()
 	index := machine.State().Index + 1
 	id := fsm.WriteID{Session: fsm.ID{1}, Seq: index}
-	entry := &raft.Log{
+	entry := &fsm.LogEntry{
 		Index: index,
 		Term:  1,
-		Type:  raft.LogCommand,
 		Data:  fsm.EncodeCommand(&fsm.Command{ID: id, Body: body}),
 	}
 	result, ok := machine.Apply(entry).(fsm.Result)

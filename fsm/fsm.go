@@ -6,8 +6,7 @@ import (
 	"log/slog"
 	"sync"
 	"sync/atomic"
-
-	"github.com/hashicorp/raft"
+	"time"
 
 	"postraft/fsm/internal/history"
 	"postraft/fsm/internal/state"
@@ -51,10 +50,16 @@ type FSM struct {
 	usedLevel     atomic.Int64  // see noteLevel
 }
 
-var (
-	_ raft.FSM         = (*FSM)(nil)
-	_ raft.BatchingFSM = (*FSM)(nil)
-)
+// A LogEntry is an entry of raft's log.
+type LogEntry struct {
+	Index      uint64
+	Term       uint64
+	AppendedAt time.Time // by the clock of the leader
+	Data       []byte    // a result of EncodeCommand
+
+	// IsInternal marks an entry that raft writes for itself, such as a change of the membership. Its Data is ignored.
+	IsInternal bool
+}
 
 // New returns an FSM without tables, at index 0.
 func New(opts Options) *FSM {
@@ -144,12 +149,12 @@ func (f *FSM) Stages() map[ID]uint64 {
 	return indexes
 }
 
-// Apply implements raft.FSM.
-func (f *FSM) Apply(log *raft.Log) any { return f.ApplyBatch([]*raft.Log{log})[0] }
+// Apply is ApplyBatch for one entry.
+func (f *FSM) Apply(log *LogEntry) any { return f.ApplyBatch([]*LogEntry{log})[0] }
 
-// ApplyBatch implements raft.BatchingFSM. The response to an entry with a command is its Result, or an error. Entries up
-// to the index of the State are skipped: the node has replayed them before it started raft.
-func (f *FSM) ApplyBatch(logs []*raft.Log) []any {
+// ApplyBatch applies committed entries, and returns a response for each. The response to an entry with a command is its Result, or an
+// error. Entries up to the index of the State are skipped: the node has replayed them before it started raft.
+func (f *FSM) ApplyBatch(logs []*LogEntry) []any {
 	responses := make([]any, len(logs))
 	f.mu.Lock()
 	b := f.newBatch()
@@ -171,14 +176,14 @@ func (f *FSM) ApplyBatch(logs []*raft.Log) []any {
 
 // applyEntryLocked adds one log entry to a batch, and returns the response for raft. After an entry that it cannot decode, it applies
 // no other, because the tables would then differ from those of the other nodes.
-func (f *FSM) applyEntryLocked(b *batch, log *raft.Log) (response any) {
+func (f *FSM) applyEntryLocked(b *batch, log *LogEntry) (response any) {
 	if f.fatal != nil {
 		return f.fatal
 	}
 	if log.Index <= b.index {
 		return nil
 	}
-	if log.Type == raft.LogCommand {
+	if !log.IsInternal {
 		command, err := DecodeCommand(log.Data)
 		if err != nil {
 			f.fatal = fmt.Errorf("apply entry %d of term %d: %w", log.Index, log.Term, err)

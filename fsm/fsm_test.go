@@ -11,8 +11,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/hashicorp/raft"
-
 	"postraft/dict"
 	"postraft/fsm/internal/packedtest"
 )
@@ -25,7 +23,7 @@ type machine struct {
 	term  uint64
 	seq   uint64
 	time  time.Time // of the next log entry
-	logs  []*raft.Log
+	logs  []*LogEntry
 }
 
 func newMachine(t testing.TB) *machine { return &machine{t: t, f: New(Options{}), term: 1} }
@@ -42,7 +40,7 @@ func (m *machine) do(c Command) Result {
 func (m *machine) apply(c Command) Result {
 	m.t.Helper()
 	m.index++
-	log := &raft.Log{Index: m.index, Term: m.term, Type: raft.LogCommand, AppendedAt: m.time, Data: EncodeCommand(&c)}
+	log := &LogEntry{Index: m.index, Term: m.term, AppendedAt: m.time, Data: EncodeCommand(&c)}
 	m.logs = append(m.logs, log)
 	result, ok := m.f.Apply(log).(Result)
 	if !ok {
@@ -231,9 +229,9 @@ func TestFSM_Unreadable(t *testing.T) {
 			m.create("t")
 			m.put("t", "k", "v")
 			at := m.f.State().Index
-			resp := m.f.ApplyBatch([]*raft.Log{
-				{Index: m.index + 1, Term: 1, Type: raft.LogCommand, Data: entry},
-				{Index: m.index + 2, Term: 1, Type: raft.LogConfiguration},
+			resp := m.f.ApplyBatch([]*LogEntry{
+				{Index: m.index + 1, Term: 1, Data: entry},
+				{Index: m.index + 2, Term: 1, IsInternal: true},
 			})
 			if err, ok := resp[0].(error); !ok || !errors.Is(err, ErrUnreadable) || fatal == nil {
 				t.Fatalf("response %v, fatal %v", resp[0], fatal)
@@ -286,7 +284,7 @@ func TestFSM_UncommittedTail(t *testing.T) {
 		t.Fatalf("the uncommitted tail ended with a snapshot: %v", err)
 	}
 	// A newer leader never had the drop.
-	replica.Apply(&raft.Log{Index: m.index, Term: 2, Type: raft.LogCommand,
+	replica.Apply(&LogEntry{Index: m.index, Term: 2,
 		Data: EncodeCommand(&Command{Body: &Write{}})})
 	r.want("t", "b", "2")
 	r.want("u", "b", "")
@@ -485,7 +483,7 @@ func FuzzDecodeCommand(f *testing.F) {
 			t.Fatalf("what was decoded does not encode: %v", err)
 		}
 		x := newMachine(t)
-		x.f.Apply(&raft.Log{Index: 1, Term: 1, Type: raft.LogCommand, Data: b})
+		x.f.Apply(&LogEntry{Index: 1, Term: 1, Data: b})
 	})
 }
 
@@ -524,7 +522,7 @@ func BenchmarkApply(b *testing.B) {
 				}
 				entry := EncodeCommand(&Command{ID: WriteID{ID{3}, i}, Body: w})
 				m.index++
-				m.f.Apply(&raft.Log{Index: m.index, Term: 1, Type: raft.LogCommand, Data: entry})
+				m.f.Apply(&LogEntry{Index: m.index, Term: 1, Data: entry})
 			}
 		})
 	}

@@ -13,8 +13,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/hashicorp/raft"
-
 	"postraft/dict"
 )
 
@@ -112,7 +110,7 @@ func TestFSM_WaitIndex(t *testing.T) {
 				t.Errorf("the outcome of %v is known: %t", id, isKnown)
 			}
 		}
-		m.f.Apply(&raft.Log{Index: 2, Term: 1, Type: raft.LogCommand, Data: []byte{0xff}})
+		m.f.Apply(&LogEntry{Index: 2, Term: 1, Data: []byte{0xff}})
 		if err := wait(2); !errors.Is(err, ErrUnreadable) {
 			t.Errorf("an unreadable entry: %v", err)
 		}
@@ -121,9 +119,9 @@ func TestFSM_WaitIndex(t *testing.T) {
 
 // TestFSM_KeptCheckpoints ensures that every node keeps its checkpoints at the same indexes, so that they can be compared.
 func TestFSM_KeptCheckpoints(t *testing.T) {
-	var logs []*raft.Log
+	var logs []*LogEntry
 	for i := range uint64(10*4096 + 1) {
-		logs = append(logs, &raft.Log{Index: i + 1, Term: 1, Type: raft.LogNoop})
+		logs = append(logs, &LogEntry{Index: i + 1, Term: 1, IsInternal: true})
 	}
 	f := New(Options{})
 	f.ApplyBatch(logs)

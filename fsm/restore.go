@@ -29,7 +29,7 @@ type Snapshot struct {
 	history  history.Decoded // empty unless it was asked for
 }
 
-// Restore implements raft.FSM. It replaces the whole state by the snapshot. If the snapshot is damaged, it changes
+// Restore replaces the whole state by a snapshot that RaftSnapshot.Persist has written. If the snapshot is damaged, it changes
 // nothing. It also ignores a snapshot older than the current State, so that lookups never return older values than
 // before. This happens when the node has replayed its own log before raft restores its last snapshot.
 func (f *FSM) Restore(r io.ReadCloser) error {

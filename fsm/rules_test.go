@@ -8,8 +8,6 @@ import (
 	"testing"
 	"weak"
 
-	"github.com/hashicorp/raft"
-
 	"postraft/dict"
 	"postraft/fsm/internal/packedtest"
 )
@@ -81,7 +79,7 @@ func TestFSM_UncommittedRules(t *testing.T) {
 	m.loadRules(ID{1}, "nets", dict.TypeCIDR, map[string]string{"00000001": "10.0.0.0/8 x"})
 	replica := New(Options{})
 	replica.ApplyBatch(m.logs)
-	m.logs = []*raft.Log{}
+	m.logs = []*LogEntry{}
 	m.loadRules(ID{2}, "nets", dict.TypeCIDR, map[string]string{"00000001": "11.0.0.0/8 x"})
 	replica.SetUncommittedTail(m.logs)
 	for _, key := range []string{"10.0.0.1", "11.0.0.1"} {

@@ -7,8 +7,6 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/hashicorp/raft"
-
 	"postraft/fsm/internal/snapshot"
 	"postraft/fsm/internal/state"
 	"postraft/fsm/internal/wire"
@@ -36,15 +34,15 @@ type stageHead struct {
 	Tables        []snapshot.TableHead
 }
 
-// A raftSnapshot is the whole replicated state, ready to be written. All of it is immutable.
-type raftSnapshot struct {
+// A RaftSnapshot is the whole replicated state, ready to be written. All of it is immutable.
+type RaftSnapshot struct {
 	head    snapshotHead
 	body    snapshot.Body
 	history snapshot.Appendix
 }
 
 // snapshotLocked returns a snapshot of s with the sessions and the stages, but without the history.
-func (f *FSM) snapshotLocked(s *State) *raftSnapshot {
+func (f *FSM) snapshotLocked(s *State) *RaftSnapshot {
 	body := snapshot.Body{Origin: s}
 	head := snapshotHead{SnapshotHeader: SnapshotHeader{Index: s.Index, Term: s.Term}}
 	for name, t := range state.Sorted(s) {
@@ -63,7 +61,7 @@ func (f *FSM) snapshotLocked(s *State) *raftSnapshot {
 	for _, id := range slices.SortedFunc(maps.Keys(f.stages), byID) {
 		head.Stages = append(head.Stages, addStage(&body, id, f.stages[id]))
 	}
-	return &raftSnapshot{head: head, body: body}
+	return &RaftSnapshot{head: head, body: body}
 }
 
 func addStage(body *snapshot.Body, id ID, s *stage) stageHead {
@@ -112,9 +110,9 @@ func WriteSnapshotFile(out io.Writer, s *State, header SnapshotHeader, facts Sit
 	return snapshot.Write(out, head, appendix, &body)
 }
 
-// Snapshot implements raft.FSM. It fails if this node could not apply an entry: raft counts that entry as applied, so
-// it would remove it from the log.
-func (f *FSM) Snapshot() (raft.FSMSnapshot, error) {
+// Snapshot returns the snapshot with which raft truncates its log. It fails if this node could not apply an entry: raft counts that
+// entry as applied, so it would remove it from the log.
+func (f *FSM) Snapshot() (*RaftSnapshot, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if f.fatal != nil {
@@ -138,13 +136,17 @@ func digestsOfUnknownBases(s *State) map[string]string {
 	return digests
 }
 
-// Persist implements raft.FSMSnapshot. Raft calls it while other entries are applied.
-func (s *raftSnapshot) Persist(sink raft.SnapshotSink) error {
+// A SnapshotSink stores a RaftSnapshot. Close keeps what was written, and Cancel discards it.
+type SnapshotSink interface {
+	io.WriteCloser
+	ID() string
+	Cancel() error
+}
+
+// Persist writes the snapshot, and closes or cancels the sink. Raft calls it while other entries are applied.
+func (s *RaftSnapshot) Persist(sink SnapshotSink) error {
 	if err := snapshot.Write(sink, s.head, s.history, &s.body); err != nil {
 		return errors.Join(fmt.Errorf("write snapshot %s: %w", sink.ID(), err), sink.Cancel())
 	}
 	return sink.Close()
 }
-
-// Release implements raft.FSMSnapshot.
-func (s *raftSnapshot) Release() {}

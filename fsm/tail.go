@@ -3,14 +3,12 @@ package fsm
 import (
 	"maps"
 
-	"github.com/hashicorp/raft"
-
 	"postraft/fsm/internal/state"
 )
 
 // SetUncommittedTail takes the entries at the end of the log that may not be committed. Until raft has applied or replaced them, a
 // lookup fails with dict.ErrRetry if its answer would be different after any of them. It must be called before raft runs.
-func (f *FSM) SetUncommittedTail(entries []*raft.Log) {
+func (f *FSM) SetUncommittedTail(entries []*LogEntry) {
 	if len(entries) == 0 {
 		return
 	}
@@ -24,7 +22,7 @@ func (f *FSM) SetUncommittedTail(entries []*raft.Log) {
 }
 
 // applyAsTail applies entries one at a time, and returns what each has changed.
-func (f *FSM) applyAsTail(entries []*raft.Log) *state.Tail {
+func (f *FSM) applyAsTail(entries []*LogEntry) *state.Tail {
 	tail := state.NewTail(f.State())
 	for _, entry := range entries {
 		f.Apply(entry)

@@ -10,8 +10,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/hashicorp/raft"
-
 	"postraft/dict"
 	"postraft/dict/fallback"
 	"postraft/fsm/internal/packedtest"
@@ -247,9 +245,9 @@ func TestFSM_RandomTails(t *testing.T) {
 func TestFSM_UnreadableTail(t *testing.T) {
 	m := newMachine(t)
 	m.create("t")
-	m.f.SetUncommittedTail([]*raft.Log{
-		{Index: m.index + 1, Term: m.term, Type: raft.LogNoop},
-		{Index: m.index + 2, Term: m.term, Type: raft.LogCommand, Data: []byte("from a newer version")},
+	m.f.SetUncommittedTail([]*LogEntry{
+		{Index: m.index + 1, Term: m.term, IsInternal: true},
+		{Index: m.index + 2, Term: m.term, Data: []byte("from a newer version")},
 	})
 	if _, _, err := m.f.State().Lookup("t", []byte("k")); !errors.Is(err, dict.ErrRetry) {
 		t.Errorf("a lookup gets %v", err)

@@ -15,8 +15,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/hashicorp/raft"
-
 	"postraft/cmd/internal/kit"
 	"postraft/dict"
 	"postraft/dict/base/testkit"
@@ -144,7 +142,7 @@ func (f *fixture) newCopy() *standby.Copy {
 	} {
 		index := uint64(i + 1)
 		command := fsm.EncodeCommand(&fsm.Command{ID: fsm.WriteID{Seq: index}, Body: body})
-		machine.Apply(&raft.Log{Index: index, Term: 1, Type: raft.LogCommand, Data: command})
+		machine.Apply(&fsm.LogEntry{Index: index, Term: 1, Data: command})
 	}
 	rule := &stale.Rule{Deciders: map[string]stale.Decider{"raft:recipients": {DependsOn: []string{"recipients"}}}}
 	return &standby.Copy{

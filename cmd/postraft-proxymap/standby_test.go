@@ -7,8 +7,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/hashicorp/raft"
-
 	"postraft/dict"
 	"postraft/dict/base/testkit"
 	"postraft/fsm"
@@ -80,7 +78,7 @@ func TestStandbyTables_IsOverridden(t *testing.T) {
 	for i, body := range []fsm.Body{&fsm.StageChunk{ID: fsm.ID{1}, Number: 1, Parts: parts}, &fsm.StageCommit{ID: fsm.ID{1}}} {
 		index := uint64(i + 1)
 		command := fsm.EncodeCommand(&fsm.Command{ID: fsm.WriteID{Seq: index}, Body: body})
-		machine.Apply(&raft.Log{Index: index, Term: 1, Type: raft.LogCommand, Data: command})
+		machine.Apply(&fsm.LogEntry{Index: index, Term: 1, Data: command})
 	}
 
 	tables := &standbyTables{copy: &standby.Copy{State: machine.State()}}
@@ -110,7 +108,7 @@ func TestStandbyTables_State(t *testing.T) {
 		} {
 			index := uint64(i + 1)
 			command := fsm.EncodeCommand(&fsm.Command{ID: fsm.WriteID{Seq: index}, Body: body})
-			machine.Apply(&raft.Log{Index: index, Term: 1, Type: raft.LogCommand, Data: command})
+			machine.Apply(&fsm.LogEntry{Index: index, Term: 1, Data: command})
 		}
 		tables := &standbyTables{copy: &standby.Copy{State: machine.State()}}
 		tables.copy.MaxStaleness = dict.Day

@@ -12,8 +12,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/hashicorp/raft"
-
 	"postraft/cluster"
 	"postraft/dict"
 	"postraft/dict/base/testkit"
@@ -290,7 +288,7 @@ func TestGuard_WaitingTables(t *testing.T) {
 	t.Parallel()
 	r := startRelay(t, siteConfig(t), staleness.Defer)
 	limited := dict.Settings{MaxEntries: 10}
-	var log []*raft.Log
+	var log []*fsm.LogEntry
 	for i, body := range []fsm.Body{
 		&fsm.Create{Table: "untouched", Type: dict.TypeHash},
 		&fsm.Create{Table: "dropped", Type: dict.TypeHash},
@@ -300,7 +298,7 @@ func TestGuard_WaitingTables(t *testing.T) {
 	} {
 		index := uint64(i + 1)
 		command := fsm.EncodeCommand(&fsm.Command{ID: fsm.WriteID{Seq: index}, Body: body})
-		log = append(log, &raft.Log{Index: index, Term: 1, Type: raft.LogCommand, Data: command})
+		log = append(log, &fsm.LogEntry{Index: index, Term: 1, Data: command})
 	}
 	machine := fsm.New(fsm.Options{})
 	machine.ApplyBatch(log[:2])

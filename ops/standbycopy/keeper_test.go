@@ -12,8 +12,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/hashicorp/raft"
-
 	"postraft/dict"
 	"postraft/dict/stale"
 	"postraft/fsm"
@@ -77,7 +75,7 @@ func (f *fixture) stateWith(tables ...string) *fsm.State {
 		}
 		index := uint64(i + 1)
 		command := fsm.EncodeCommand(&fsm.Command{ID: fsm.WriteID{Seq: index}, Body: create})
-		machine.Apply(&raft.Log{Index: index, Term: 1, Type: raft.LogCommand, Data: command})
+		machine.Apply(&fsm.LogEntry{Index: index, Term: 1, Data: command})
 	}
 	return machine.State()
 }

@@ -12,8 +12,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/hashicorp/raft"
-
 	"postraft/cluster"
 	"postraft/dict"
 	"postraft/dict/base/testkit"
@@ -25,11 +23,11 @@ import (
 // fileOf returns a snapshot file of the tables that these commands make.
 func fileOf(t *testing.T, commands ...fsm.Body) *bytes.Buffer {
 	t.Helper()
-	var logs []*raft.Log
+	var logs []*fsm.LogEntry
 	for i, body := range commands {
 		index := uint64(i + 1)
 		command := &fsm.Command{ID: fsm.WriteID{Seq: index}, Body: body}
-		logs = append(logs, &raft.Log{Index: index, Term: 1, Type: raft.LogCommand, Data: fsm.EncodeCommand(command)})
+		logs = append(logs, &fsm.LogEntry{Index: index, Term: 1, Data: fsm.EncodeCommand(command)})
 	}
 	f := fsm.New(fsm.Options{})
 	f.ApplyBatch(logs)

@@ -16,6 +16,8 @@ import (
 	"math"
 
 	"github.com/hashicorp/raft"
+
+	"postraft/cluster/internal/raftfsm"
 )
 
 // replayBytes is how many bytes of entries are applied at once.
@@ -35,7 +37,7 @@ func (d *Disk) replay(snapshotIndex uint64) error {
 	if err != nil {
 		return err
 	}
-	d.Tables.SetUncommittedTail(uncommitted)
+	d.Tables.SetUncommittedTail(raftfsm.Entries(uncommitted))
 	d.cfg.Logger.Info("local log replayed", "index", d.Tables.State().Index, "uncommitted", len(uncommitted))
 	return nil
 }
@@ -47,7 +49,7 @@ func (d *Disk) applyEntries(first, last uint64) error {
 		if err != nil {
 			return err
 		}
-		d.Tables.ApplyBatch(batch)
+		d.Tables.ApplyBatch(raftfsm.Entries(batch))
 		if err := d.Tables.Err(); err != nil {
 			return err
 		}

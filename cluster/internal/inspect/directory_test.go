@@ -15,6 +15,7 @@ import (
 	"github.com/hashicorp/raft"
 	boltdb "github.com/hashicorp/raft-boltdb/v2"
 
+	"postraft/cluster/internal/raftfsm"
 	"postraft/cluster/internal/wal"
 	"postraft/cluster/store"
 	"postraft/dict"
@@ -45,7 +46,7 @@ func newDirectory(t *testing.T) directory {
 		command := &fsm.Command{ID: fsm.WriteID{Seq: index}, Body: &fsm.Create{Table: tableName(index), Type: dict.TypeHash}}
 		entry := &raft.Log{Index: index, Term: term, Data: fsm.EncodeCommand(command)}
 		segments[segment(index)] = wal.Append(segments[segment(index)], entry)
-		tables.Apply(entry)
+		tables.Apply(raftfsm.Entry(entry))
 		if index%12 == 0 {
 			snapshot, err := tables.Snapshot()
 			d.must(err)

@@ -105,7 +105,7 @@ func (l *raftLog) applyAfter(position consensus.Position, tables *fsm.FSM) (uint
 			if err != nil {
 				return position.Index, err
 			}
-			tables.Apply(entry)
+			tables.Apply(raftfsm.Entry(entry))
 			if err := tables.Err(); err != nil {
 				return 0, err
 			}

@@ -8,8 +8,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/hashicorp/raft"
-
 	"postraft/dict"
 	"postraft/fsm"
 	"postraft/fsm/internal/packedtest"
@@ -23,7 +21,7 @@ type machine struct {
 	f     *fsm.FSM
 	index uint64
 	time  time.Time // of the next log entry
-	logs  []*raft.Log
+	logs  []*fsm.LogEntry
 }
 
 func newMachine(t testing.TB) *machine { return &machine{t: t, f: fsm.New(fsm.Options{})} }
@@ -33,7 +31,7 @@ func (m *machine) do(c fsm.Command) fsm.Result {
 	m.t.Helper()
 	m.index++
 	c.ID = fsm.WriteID{Session: fsm.ID{1}, Seq: m.index}
-	log := &raft.Log{Index: m.index, Term: 1, AppendedAt: m.time, Data: fsm.EncodeCommand(&c)}
+	log := &fsm.LogEntry{Index: m.index, Term: 1, AppendedAt: m.time, Data: fsm.EncodeCommand(&c)}
 	m.logs = append(m.logs, log)
 	result, ok := m.f.Apply(log).(fsm.Result)
 	if !ok {
@@ -157,7 +155,7 @@ func (m *machine) knows(table string, index uint64) bool {
 	return ok
 }
 
-// A sink is a raft.SnapshotSink in memory.
+// A sink is an fsm.SnapshotSink in memory.
 type sink struct{ bytes.Buffer }
 
 func (s *sink) ID() string    { return "test" }

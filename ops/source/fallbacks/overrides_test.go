@@ -5,8 +5,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/hashicorp/raft"
-
 	"postraft/dict"
 	"postraft/fsm"
 	"postraft/fsm/packed"
@@ -34,7 +32,7 @@ func TestKeeper_UncommittedOverride(t *testing.T) {
 		return []fsm.Body{&fsm.Write{Ops: []fsm.Op{op}}}
 	}
 	committed := importItem("overdue", overdueBan)
-	var log []*raft.Log
+	var log []*fsm.LogEntry
 	for i, body := range slices.Concat(
 		committed,
 		importItem("deleted", override),
@@ -47,7 +45,7 @@ func TestKeeper_UncommittedOverride(t *testing.T) {
 	) {
 		index := uint64(i + 1)
 		command := fsm.EncodeCommand(&fsm.Command{ID: fsm.WriteID{Seq: index}, Body: body})
-		log = append(log, &raft.Log{Index: index, Term: 1, Type: raft.LogCommand, Data: command})
+		log = append(log, &fsm.LogEntry{Index: index, Term: 1, Data: command})
 	}
 	machine := fsm.New(fsm.Options{})
 	keeper := newKeeper(&fakeParts{fsm: func() *fsm.FSM { return machine }})

@@ -8,8 +8,6 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"github.com/hashicorp/raft"
-
 	"postraft/dict"
 	"postraft/dict/base/testkit"
 	"postraft/dict/base/wait"
@@ -77,7 +75,7 @@ func TestRehearser_UncommittedTail(t *testing.T) {
 	defer instance.Close()
 	machine := fsm.New(fsm.Options{})
 	creation := fsm.EncodeCommand(&fsm.Command{ID: fsm.WriteID{Seq: 1}, Body: &fsm.Create{Table: "aliases", Type: dict.TypeHash}})
-	machine.SetUncommittedTail([]*raft.Log{{Index: 1, Term: 1, Type: raft.LogCommand, Data: creation}})
+	machine.SetUncommittedTail([]*fsm.LogEntry{{Index: 1, Term: 1, Data: creation}})
 
 	rehearser := New(Config{
 		State:           machine.State,
