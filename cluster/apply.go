@@ -16,6 +16,7 @@ import (
 	"fmt"
 	"time"
 
+	"postraft/cluster/clustererr"
 	"postraft/cluster/internal/freshness"
 	"postraft/cluster/internal/writequeue"
 	"postraft/dict"
@@ -46,7 +47,7 @@ func (n *Node) Apply(ctx context.Context, c *fsm.Command) (fsm.Result, error) {
 func (n *Node) Barrier(ctx context.Context) error {
 	_, err := n.write(ctx, n.queue, &writequeue.Write{})
 	if errors.Is(err, dict.ErrUnknownOutcome) {
-		return fmt.Errorf("%w: the leader did not respond in time", ErrNoLeader)
+		return fmt.Errorf("%w: the leader did not respond in time", clustererr.ErrNoLeader)
 	}
 	return err
 }
@@ -83,7 +84,7 @@ func (n *Node) write(ctx context.Context, queue *writequeue.Queue, w *writequeue
 	}
 	w.Deadline, _ = ctx.Deadline()
 	result, err := n.queueWrite(ctx, queue, w)
-	if errors.Is(err, ErrNoLeader) {
+	if errors.Is(err, clustererr.ErrNoLeader) {
 		// A node with a failing disk cannot become the leader, so that fault may explain why there is none.
 		if diskErr := n.disk.Err(); diskErr != nil {
 			err = fmt.Errorf("%w: %w", err, diskErr)

@@ -12,6 +12,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"postraft/cluster/clustererr"
 	"postraft/cluster/gossip"
 	"postraft/cluster/store"
 	"postraft/dict"
@@ -81,7 +82,7 @@ func (b *bootstrapper) run() {
 // checkMayBootstrap returns ErrRefused if this node knows that a cluster exists.
 func (b *bootstrapper) checkMayBootstrap() error {
 	if b.raft.formed() || b.dir.Has(store.RejoinMark) {
-		return fmt.Errorf("%w: %s already belongs to a cluster, or is waiting to rejoin one", ErrRefused, b.cfg.Name)
+		return fmt.Errorf("%w: %s already belongs to a cluster, or is waiting to rejoin one", clustererr.ErrRefused, b.cfg.Name)
 	}
 	for _, m := range b.members.Alive() {
 		if m.Formed {
@@ -89,7 +90,7 @@ func (b *bootstrapper) checkMayBootstrap() error {
 		}
 	}
 	if b.sawCluster.Load() {
-		return fmt.Errorf("%w: %s has found an existing cluster", ErrRefused, b.cfg.Name)
+		return fmt.Errorf("%w: %s has found an existing cluster", clustererr.ErrRefused, b.cfg.Name)
 	}
 	return nil
 }
@@ -144,7 +145,7 @@ func (b *bootstrapper) collectPledges(members map[string]gossip.Member) (map[str
 	pledged := map[string]gossip.Member{}
 	for _, id := range ids {
 		err := answers[id].err
-		if errors.Is(err, ErrRefused) {
+		if errors.Is(err, clustererr.ErrRefused) {
 			return nil, fmt.Errorf("pledge of %s: %w", nameOf(id), err)
 		}
 		if err == nil {
@@ -193,7 +194,7 @@ func (b *bootstrapper) pledgeTo(ctx context.Context, coordinator string) error {
 
 	if b.checkMayBootstrap() == nil && time.Since(b.contactedAt) > contactValidFor {
 		if err := b.members.ContactAll(b.ctx); err != nil {
-			return dict.WithKind(ErrRefused, err)
+			return dict.WithKind(clustererr.ErrRefused, err)
 		}
 		b.contactedAt = time.Now()
 	}
@@ -208,7 +209,7 @@ func (b *bootstrapper) pledgeTo(ctx context.Context, coordinator string) error {
 		return nil
 	}
 	if b.mayRelyOnPledge(ctx, previous) {
-		return fmt.Errorf("%w: %s is pledged to %s", ErrRefused, b.cfg.Name, nameOf(previous))
+		return fmt.Errorf("%w: %s is pledged to %s", clustererr.ErrRefused, b.cfg.Name, nameOf(previous))
 	}
 	return b.dir.Write(store.PledgeFile, coordinator)
 }

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"postraft/cluster"
+	"postraft/cluster/clustererr"
 	"postraft/cluster/clustertest"
 	"postraft/cluster/store"
 	"postraft/cluster/trust"
@@ -264,7 +265,7 @@ func TestNode_JoinAndLeave(t *testing.T) {
 	c.Eventually("the former leader is no server", voters(3))
 	n4.Put("t", "k5", "v")
 	leader.Kill()
-	if err := tryStart(leader); err == nil || !errors.Is(err, cluster.ErrRefused) || !strings.Contains(err.Error(), "--reset") {
+	if err := tryStart(leader); err == nil || !errors.Is(err, clustererr.ErrRefused) || !strings.Contains(err.Error(), "--reset") {
 		t.Fatalf("a node that has left starts with its old tables: %v", err)
 	}
 	if err := store.Dir(leader.Config.DataDir).Discard("to rejoin"); err != nil {
@@ -415,7 +416,7 @@ func testTransferLeader(t *testing.T) {
 	if err := c.Nodes[1].TransferLeader(ctx, ""); err != nil {
 		t.Error(err)
 	}
-	if err := c.Nodes[1].TransferLeader(ctx, "nobody"); !errors.Is(err, cluster.ErrNoMember) {
+	if err := c.Nodes[1].TransferLeader(ctx, "nobody"); !errors.Is(err, clustererr.ErrNoMember) {
 		t.Errorf("transfer to nobody: %v", err)
 	}
 	stop()
@@ -471,7 +472,7 @@ func TestNode_JoinRefused(t *testing.T) {
 		alone.WaitReady()
 		ctx, cancel := context.WithTimeout(t.Context(), testkit.Patience)
 		defer cancel()
-		if err := alone.Join(ctx, []string{c.Nodes[0].Config.Gossip}); !errors.Is(err, cluster.ErrRefused) ||
+		if err := alone.Join(ctx, []string{c.Nodes[0].Config.Gossip}); !errors.Is(err, clustererr.ErrRefused) ||
 			!strings.Contains(err.Error(), "--reset") {
 			t.Errorf("a node with a cluster of its own: %v", err)
 		}

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"postraft/cluster"
+	"postraft/cluster/clustererr"
 	"postraft/cluster/clustertest"
 	"postraft/cluster/internal/event"
 	"postraft/dict/base/testkit"
@@ -67,7 +68,7 @@ func TestNode_LeaveKeepsMajority(t *testing.T) {
 		followers[0].Kill()
 		ctx, cancel := context.WithTimeout(t.Context(), 15*time.Second)
 		defer cancel()
-		if err := followers[1].Leave(ctx); !errors.Is(err, cluster.ErrRefused) {
+		if err := followers[1].Leave(ctx); !errors.Is(err, clustererr.ErrRefused) {
 			t.Fatalf("leave: %v", err)
 		}
 		followers[1].Create("t")
@@ -92,8 +93,8 @@ func TestNode_LeaveBesideFailedDisk(t *testing.T) {
 
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()
-		if err := leaving.Leave(ctx); !errors.Is(err, cluster.ErrRefused) {
-			t.Fatalf("leave: got %v, want %v", err, cluster.ErrRefused)
+		if err := leaving.Leave(ctx); !errors.Is(err, clustererr.ErrRefused) {
+			t.Fatalf("leave: got %v, want %v", err, clustererr.ErrRefused)
 		}
 		leaving.Put("t", "after", "1")
 
@@ -219,8 +220,8 @@ func TestNode_StaysAfterRefusedLeave(t *testing.T) {
 		dead.Kill()
 		ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 		defer cancel()
-		if err := staying.Leave(ctx); !errors.Is(err, cluster.ErrRefused) {
-			t.Fatalf("leave beside a dead voter: got %v, want %v", err, cluster.ErrRefused)
+		if err := staying.Leave(ctx); !errors.Is(err, clustererr.ErrRefused) {
+			t.Fatalf("leave beside a dead voter: got %v, want %v", err, clustererr.ErrRefused)
 		}
 
 		if err := leader.Remove(ctx, dead.Config.Name); err != nil {

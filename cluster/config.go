@@ -9,6 +9,7 @@ import (
 	"net"
 	"time"
 
+	"postraft/cluster/clustererr"
 	"postraft/cluster/peer"
 	"postraft/cluster/trust"
 	"postraft/dict"
@@ -89,15 +90,12 @@ type Config struct {
 	Logger *slog.Logger
 }
 
-// ErrNoLeader says that there is no leader, or that the leader does not answer. It wraps dict.ErrRetry.
-var ErrNoLeader = fmt.Errorf("no leader: %w", dict.ErrRetry)
-
 // noLeaderError returns an ErrNoLeader with its cause. The text says "try again later" only once, even if the cause is a dict.ErrRetry too.
 func noLeaderError(cause error) error {
-	if errors.Is(cause, dict.ErrRetry) && !errors.Is(cause, ErrNoLeader) {
+	if errors.Is(cause, dict.ErrRetry) && !errors.Is(cause, clustererr.ErrNoLeader) {
 		return retryWithoutLeader{cause: cause}
 	}
-	return dict.WithKind(ErrNoLeader, cause)
+	return dict.WithKind(clustererr.ErrNoLeader, cause)
 }
 
 // A retryWithoutLeader is an ErrNoLeader whose cause is a dict.ErrRetry, such as ErrClosed.
@@ -112,14 +110,11 @@ func (e retryWithoutLeader) Error() string {
 
 // Unwrap makes the error match both ErrNoLeader and its cause.
 func (e retryWithoutLeader) Unwrap() []error {
-	return []error{ErrNoLeader, e.cause}
+	return []error{clustererr.ErrNoLeader, e.cause}
 }
 
 // ErrClosed says that the node was closed. It wraps dict.ErrRetry.
 var ErrClosed = fmt.Errorf("node is closed: %w", dict.ErrRetry)
-
-// ErrNoMember says that no member has the given name or server id.
-var ErrNoMember = errors.New("no such member")
 
 // ErrRestart says that the node has ended because of a fault that a restart repairs. The caller should open it again.
 var ErrRestart = errors.New("node must be restarted")

@@ -5,6 +5,8 @@ package cluster
 import (
 	"fmt"
 	"time"
+
+	"postraft/cluster/nodestatus"
 )
 
 // saveAdvice says how to get the tables out of a damaged directory. It precedes all other advice, because it is never wrong, and
@@ -31,12 +33,12 @@ func damageAdvice(cfg Config) string {
 }
 
 // repairWarnings reports an automatic repair for a day.
-func (n *Node) repairWarnings() []Condition {
+func (n *Node) repairWarnings() []nodestatus.Condition {
 	repair := n.disk.LastRepair
 	if !repair.IsRecent() {
 		return nil
 	}
-	return []Condition{{
+	return []nodestatus.Condition{{
 		Text: fmt.Sprintf("at %s this node set its damaged data aside, to repair it from the other nodes: %s",
 			repair.Time.Local().Format(time.DateTime), repair.Damage),
 		Advice: "check the disk; this warning ends after a day, or when you delete " + repair.KeptIn,
@@ -45,12 +47,12 @@ func (n *Node) repairWarnings() []Condition {
 
 // corruptionWarnings reports that a bit has flipped in the tables in memory. The node does not restart by itself, because a fault in that
 // check would stop all nodes at once.
-func (n *Node) corruptionWarnings() []Condition {
+func (n *Node) corruptionWarnings() []nodestatus.Condition {
 	err := n.fsm.Corruption()
 	if err == nil {
 		return nil
 	}
-	return []Condition{{
+	return []nodestatus.Condition{{
 		Text:          fmt.Sprintf("%v, so lookups may be wrong; the previous snapshots and backups are kept", err),
 		Advice:        "have this host's memory tested; to load the tables from disk again, run now: systemctl restart postraft",
 		MayAffectMail: true,

@@ -7,6 +7,7 @@ import (
 
 	"postraft/cluster/internal/event"
 	"postraft/cluster/internal/membership"
+	"postraft/cluster/nodestatus"
 	"postraft/fsm"
 )
 
@@ -53,8 +54,8 @@ func (l *leader) noteDifferences(found map[string][]fsm.Checkpoint) {
 }
 
 // describeDifference says that two servers have different tables, and how the operator can resolve that.
-func describeDifference(id, leader string, index uint64) Fault {
-	return Fault{
+func describeDifference(id, leader string, index uint64) nodestatus.Fault {
+	return nodestatus.Fault{
 		Text: fmt.Sprintf("the tables of %s and %s differ at index %d, and there is no majority to decide which are correct",
 			nameOf(id), nameOf(leader), index),
 		Advice: `start any voter that is down, or else compare the output of "postraft table export --all DIR" on both, ` +

@@ -10,9 +10,9 @@ import (
 	"strings"
 	"testing"
 
-	"postraft/cluster"
 	"postraft/cluster/clustertest"
 	"postraft/cluster/internal/snapdir"
+	"postraft/cluster/nodestatus"
 	"postraft/cluster/store"
 	"postraft/dict/base/testkit"
 	"postraft/fsm"
@@ -110,7 +110,7 @@ func TestNode_CorruptMemory(t *testing.T) {
 		c := newUsedCluster(t, 1)
 		n := c.Nodes[0]
 		isReported := func() bool {
-			return slices.ContainsFunc(n.Status().Conditions, func(c cluster.Condition) bool { return c.MayAffectMail })
+			return slices.ContainsFunc(n.Status().Conditions, func(c nodestatus.Condition) bool { return c.MayAffectMail })
 		}
 		before, err := snapdir.List(store.Dir(n.Config.DataDir))
 		c.must(err)

@@ -12,6 +12,7 @@ import (
 	"syscall"
 	"time"
 
+	"postraft/cluster/nodestatus"
 	"postraft/cluster/peer"
 )
 
@@ -27,14 +28,14 @@ const gossipSettles = 20 * time.Second
 
 // A report is what the leader knows of the members. The other nodes ask it for its report (survey.go).
 type report struct {
-	Faults     map[string]string `json:"faults,omitempty"`      // what is wrong with members, in words for an operator, by server id
-	FaultParts map[string]Fault  `json:"fault_parts,omitempty"` // the same faults in parts; see setFault
-	Answering  []string          `json:"answering,omitempty"`   // ids of the servers that answer the leader
+	Faults     map[string]string           `json:"faults,omitempty"`      // what is wrong with members, in words for an operator, by server id
+	FaultParts map[string]nodestatus.Fault `json:"fault_parts,omitempty"` // the same faults in parts; see setFault
+	Answering  []string                    `json:"answering,omitempty"`   // ids of the servers that answer the leader
 
 	FailingDisks []string `json:"failing_disks,omitempty"` // ids of the servers that cannot write
 
 	// TwoClusters is set while the leader admits no new node, because another cluster has the same secret.
-	TwoClusters Condition `json:"two_clusters,omitzero"`
+	TwoClusters nodestatus.Condition `json:"two_clusters,omitzero"`
 
 	AllWatched []WatchedFile            `json:"all_watched,omitempty"` // of all servers
 	Silent     map[string]time.Duration `json:"silent,omitempty"`      // for how long the other servers have not answered, by id
@@ -42,7 +43,7 @@ type report struct {
 
 // publishFaults replaces the report. Of the faults that the leader has found in this round, it shows and logs those that have
 // lasted for faultAfter.
-func (l *leader) publishFaults(found map[string]Fault) {
+func (l *leader) publishFaults(found map[string]nodestatus.Fault) {
 	if l.raft.isStalled() {
 		return // The survey fetches the report of this node's successor.
 	}
@@ -78,11 +79,11 @@ func (l *leader) isSilent(id string) bool {
 }
 
 // serverFaults returns what is wrong with the servers as of the latest round, by id.
-func (l *leader) serverFaults() map[string]Fault {
-	found := map[string]Fault{}
+func (l *leader) serverFaults() map[string]nodestatus.Fault {
+	found := map[string]nodestatus.Fault{}
 	unheard := l.unheardByGossip()
 	for _, id := range l.raft.serverIDs() {
-		if fault := l.faultOf(id, unheard[id]); fault != (Fault{}) {
+		if fault := l.faultOf(id, unheard[id]); fault != (nodestatus.Fault{}) {
 			found[id] = fault
 		}
 	}
@@ -107,61 +108,61 @@ func (l *leader) unheardByGossip() map[string]bool {
 
 // faultOf returns the most important fault of a server, or zero if it has none. A server that gossip calls failed has none,
 // because each node sees that without the leader.
-func (l *leader) faultOf(id string, unheard bool) Fault {
+func (l *leader) faultOf(id string, unheard bool) nodestatus.Fault {
 	s := l.healthOf(id)
 	m, alive := l.peers.members.Member(id)
 	name := nameOf(id)
 	switch {
 	case s.wrongTables != "":
-		return Fault{Text: s.wrongTables}
+		return nodestatus.Fault{Text: s.wrongTables}
 	case l.differing[id] != 0:
 		return describeDifference(id, l.id, l.differing[id])
 	case s.err != nil && alive:
-		return l.peers.describeLink(m.Address, s.err).causing("%s is not receiving log entries", name)
+		return withEffect(l.peers.describeLink(m.Address, s.err), "%s is not receiving log entries", name)
 	case s.err != nil:
-		return Fault{}
+		return nodestatus.Fault{}
 	case s.status.Disk != "":
 		return s.status.DiskParts
 	case s.stalled || !s.status.Led:
-		return l.peers.describeLink(l.peers.address(id), peer.ErrStalled).causing("%s is not receiving log entries", name)
+		return withEffect(l.peers.describeLink(l.peers.address(id), peer.ErrStalled), "%s is not receiving log entries", name)
 	case s.status.LeaderFault != "":
 		return s.status.LeaderFaultParts
 	case s.status.LeaderSilent:
 		return describeLeaderFault(id, l.id, describeBlockedPort(l.peers.port.Address()))
 	case unheard && m.Gossip != "":
-		return describeBlockedPort(m.Gossip).causing("%s is not receiving gossip", name)
+		return withEffect(describeBlockedPort(m.Gossip), "%s is not receiving gossip", name)
 	case s.behind > maxLag:
-		return Fault{Text: fmt.Sprintf("%s is %d entries behind", name, s.behind)}
+		return nodestatus.Fault{Text: fmt.Sprintf("%s is %d entries behind", name, s.behind)}
 	}
-	return Fault{Text: describeClockFault(id, s.clocks.wall, l.peekAgreedTime())}
+	return nodestatus.Fault{Text: describeClockFault(id, s.clocks.wall, l.peekAgreedTime())}
 }
 
 // describeLeaderFault says that a server gets no answers from the leader. link describes the cause.
-func describeLeaderFault(id, leader string, link Fault) Fault {
-	return link.causing("writes on %s fail, because it cannot reach the leader %s", nameOf(id), nameOf(leader))
+func describeLeaderFault(id, leader string, link nodestatus.Fault) nodestatus.Fault {
+	return withEffect(link, "writes on %s fail, because it cannot reach the leader %s", nameOf(id), nameOf(leader))
 }
 
 // describeLink names the port and the likely cause, after a request to the node at HOST:PORT has failed with err.
-func (p *peers) describeLink(address string, err error) Fault {
+func (p *peers) describeLink(address string, err error) nodestatus.Fault {
 	if dialErr := p.port.DialError(address); dialErr != nil {
 		err = dialErr
 	}
 	switch {
 	case errors.Is(err, peer.ErrStalled):
 		host, port, _ := net.SplitHostPort(address)
-		return Fault{
+		return nodestatus.Fault{
 			Text:   fmt.Sprintf("its port %s at %s accepts connections, but transfers stall", port, host),
 			Advice: "the link probably drops large packets: check the MTU along the path",
 		}
 	case isBlocked(err):
 		return describeBlockedPort(address)
 	}
-	return Fault{Text: fmt.Sprintf("cannot connect to its port at %s: %v", address, err)}
+	return nodestatus.Fault{Text: fmt.Sprintf("cannot connect to its port at %s: %v", address, err)}
 }
 
-func describeBlockedPort(address string) Fault {
+func describeBlockedPort(address string) nodestatus.Fault {
 	host, port, _ := net.SplitHostPort(address)
-	return Fault{Text: fmt.Sprintf("its port %s is unreachable at %s", port, host), Advice: "check the firewall"}
+	return nodestatus.Fault{Text: fmt.Sprintf("its port %s is unreachable at %s", port, host), Advice: "check the firewall"}
 }
 
 // isBlocked reports whether an error is one that a firewall causes, by dropping or by rejecting packets. A blackhole route causes EINVAL.

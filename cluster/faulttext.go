@@ -1,6 +1,6 @@
 package cluster
 
-// This file has the Fault of a member, and its two forms between nodes. Every node sends a fault as one sentence, such as "mx2 is not
+// This file has the two forms in which nodes exchange a member's fault. Every node sends a fault as one sentence, such as "mx2 is not
 // receiving gossip: its port 7951 is unreachable at 192.0.2.2; check the firewall". It also sends the parts of that sentence, so that
 // no receiver has to split it.
 
@@ -10,54 +10,32 @@ import (
 
 	"postraft/cluster/internal/disk"
 	"postraft/cluster/internal/membership"
+	"postraft/cluster/nodestatus"
 )
 
-// A Fault is something that is wrong with a member. The zero value means that nothing is.
-type Fault struct {
-	Text   string `json:"text"`             // the facts
-	Advice string `json:"advice,omitempty"` // what an operator should do; may be empty
-}
-
-// String returns the text with its advice.
-func (f Fault) String() string {
-	if f.Advice == "" {
-		return f.Text
-	}
-	return f.Text + "; " + f.Advice
-}
-
-// causing returns the fault with its effect, such as "mx2 cannot join", before its text.
-func (f Fault) causing(format string, args ...any) Fault {
-	return Fault{Text: fmt.Sprintf(format, args...) + ": " + f.Text, Advice: f.Advice}
+// withEffect returns a fault with its effect, such as "mx2 cannot join", before its text.
+func withEffect(f nodestatus.Fault, format string, args ...any) nodestatus.Fault {
+	return nodestatus.Fault{Text: fmt.Sprintf(format, args...) + ": " + f.Text, Advice: f.Advice}
 }
 
 // faultFromError returns the fault that a non-nil error describes, with the advice of the error if it has any.
-func faultFromError(err error) Fault {
+func faultFromError(err error) nodestatus.Fault {
 	if full, ok := errors.AsType[disk.FullError](err); ok {
-		return Fault{Text: full.Text(), Advice: full.Advice()}
+		return nodestatus.Fault{Text: full.Text(), Advice: full.Advice()}
 	}
 	if refusal, ok := errors.AsType[membership.Refusal](err); ok {
-		return Fault{Text: refusal.Text(), Advice: refusal.Advice}
+		return nodestatus.Fault{Text: refusal.Text(), Advice: refusal.Advice}
 	}
-	return Fault{Text: err.Error()}
-}
-
-// FaultOf returns the parts of the sentence that Status.Faults has for a server.
-func (s Status) FaultOf(id string) Fault {
-	parts, hasParts := s.faultParts[id]
-	if !hasParts {
-		return Fault{Text: s.Faults[id]} // Another package has made this Status, and could set only the sentence.
-	}
-	return parts
+	return nodestatus.Fault{Text: err.Error()}
 }
 
 // setFault adds the fault of a server to a report, in both forms.
-func (r *report) setFault(id string, fault Fault) {
+func (r *report) setFault(id string, fault nodestatus.Fault) {
 	if r.Faults == nil {
 		r.Faults = map[string]string{}
 	}
 	if r.FaultParts == nil {
-		r.FaultParts = map[string]Fault{}
+		r.FaultParts = map[string]nodestatus.Fault{}
 	}
 	r.Faults[id] = fault.String()
 	r.FaultParts[id] = fault
@@ -70,7 +48,7 @@ func (s *peerStatus) setDiskError(err error) {
 }
 
 // setLeaderFault adds to the status of a node why it gets no answers from the leader, in both forms.
-func (s *peerStatus) setLeaderFault(fault Fault) {
+func (s *peerStatus) setLeaderFault(fault nodestatus.Fault) {
 	s.LeaderFaultParts = fault
 	s.LeaderFault = fault.String()
 }

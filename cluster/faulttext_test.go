@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"postraft/cluster/internal/disk"
+	"postraft/cluster/nodestatus"
 )
 
 const (
@@ -50,7 +51,7 @@ func TestFault_ToOtherNodes(t *testing.T) {
 		t.Errorf("the sentences are %q, want %q", got, want)
 	}
 	received := transmit[peerStatus](t, sent)
-	status := Status{Faults: received.Faults, faultParts: received.FaultParts}
+	status := nodestatus.Status{Faults: received.Faults, FaultParts: received.FaultParts}
 	if got := status.FaultOf("n2/1"); got != blocked || got.Advice != "check the firewall" {
 		t.Errorf("a node gets %#v", got)
 	}

@@ -6,6 +6,7 @@ package cluster
 import (
 	"fmt"
 
+	"postraft/cluster/nodestatus"
 	"postraft/dict"
 	"postraft/dict/budget"
 )
@@ -20,7 +21,7 @@ const (
 
 // A FullError says that a change does not fit into max_table_bytes. It is a dict.ErrFull.
 type FullError struct {
-	Memory TableMemory
+	Memory nodestatus.TableMemory
 	Needed int64 // bytes that the change needs besides Memory.Taken
 }
 

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 
+	"postraft/cluster/clustererr"
 	"postraft/cluster/gossip"
 	"postraft/cluster/internal/logbridge"
 	"postraft/cluster/store"
@@ -96,8 +97,9 @@ func (n *Node) otherClusterError(member string, theirs *Inventory) error {
 	own := n.inventory()
 	if own.IsEmpty() && len(n.raft.serverIDs()) == 1 {
 		return fmt.Errorf("%w: this node has formed its own, empty cluster; to give that up, restart its agent once with --reset and "+
-			"without --bootstrap-expect, and then repeat this command", ErrRefused)
+			"without --bootstrap-expect, and then repeat this command", clustererr.ErrRefused)
 	}
 	contents, advice := compareClusters(own, theirs)
-	return fmt.Errorf("%w: this node and %s belong to different clusters, which cannot be merged: %s; %s", ErrRefused, member, contents, advice)
+	return fmt.Errorf("%w: this node and %s belong to different clusters, which cannot be merged: %s; %s",
+		clustererr.ErrRefused, member, contents, advice)
 }

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"postraft/cluster"
+	"postraft/cluster/clustererr"
 	"postraft/cluster/clustertest"
 	"postraft/dict/base/testkit"
 )
@@ -48,7 +49,7 @@ func TestForm_PledgeHolds(t *testing.T) {
 			t.Fatal(err)
 		}
 		links.Block(coordinator.Config.Bind)
-		if err := n.PledgeTo("a/1"); !errors.Is(err, cluster.ErrRefused) {
+		if err := n.PledgeTo("a/1"); !errors.Is(err, clustererr.ErrRefused) {
 			t.Fatalf("the coordinator does not answer: %v", err)
 		}
 		links.Heal()
@@ -64,7 +65,7 @@ func TestForm_PledgeHolds(t *testing.T) {
 			if err := n.Join(t.Context(), []string{member.Config.Gossip}); err != nil {
 				return err
 			}
-			if err := n.PledgeTo("a/1"); !errors.Is(err, cluster.ErrRefused) {
+			if err := n.PledgeTo("a/1"); !errors.Is(err, clustererr.ErrRefused) {
 				return fmt.Errorf("pledge: %v", err)
 			}
 			return nil

@@ -16,6 +16,7 @@ import (
 	"postraft/cluster/internal/consensus"
 	"postraft/cluster/internal/event"
 	"postraft/cluster/internal/membership"
+	"postraft/cluster/nodestatus"
 	"postraft/cluster/store"
 	"postraft/dict/base/wait"
 	"postraft/fsm"
@@ -37,7 +38,7 @@ type leader struct {
 	faulty       lasting                  // ids of the members with a fault
 	silentBefore map[string]time.Duration // report.Silent of the former leader
 	differing    map[string]uint64        // see noteDifferences; only the goroutine of run uses it
-	twoClusters  Condition                // see report.TwoClusters; only the goroutine of run uses it
+	twoClusters  nodestatus.Condition     // see report.TwoClusters; only the goroutine of run uses it
 
 	mu     sync.Mutex
 	health map[string]*serverHealth // of the servers, by id; guarded by mu
@@ -145,7 +146,7 @@ func (l *leader) isUnreachable() bool {
 }
 
 // changeMembership makes the next change of membership, if one is due. It adds to found why a member cannot be changed.
-func (l *leader) changeMembership(ctx context.Context, found map[string]Fault) {
+func (l *leader) changeMembership(ctx context.Context, found map[string]nodestatus.Fault) {
 	v := &membership.View{
 		Leader:       l.id,
 		Servers:      l.raft.servers(),
@@ -164,21 +165,21 @@ func (l *leader) changeMembership(ctx context.Context, found map[string]Fault) {
 		l.handOver(ctx, c.Reason)
 	default:
 		if err := l.makeChange(ctx, c, v.Servers); err != nil {
-			found[c.ID] = faultFromError(err).causing("the membership of %s cannot be changed", nameOf(c.ID))
+			found[c.ID] = withEffect(faultFromError(err), "the membership of %s cannot be changed", nameOf(c.ID))
 		}
 	}
 }
 
 // admitMembers admits the members that are not servers yet. It adds to found why a member cannot be admitted.
-func (l *leader) admitMembers(ctx context.Context, v *membership.View, found map[string]Fault) {
-	l.twoClusters = Condition{}
+func (l *leader) admitMembers(ctx context.Context, v *membership.View, found map[string]nodestatus.Fault) {
+	l.twoClusters = nodestatus.Condition{}
 	candidates := slices.DeleteFunc(slices.Collect(maps.Keys(v.Alive)), l.raft.isServer)
 	answers := askAll[peerStatus](ctx, l.peers, candidates, askStatus, nil)
 	answered, otherCluster := time.Now(), sync.OnceValue(func() string { return l.peers.otherLedCluster(ctx) })
 	for _, id := range slices.Sorted(maps.Keys(answers)) {
 		a, m := answers[id], v.Alive[id]
 		if a.err != nil {
-			found[id] = l.peers.describeLink(m.Address, a.err).causing("%s cannot join", nameOf(id))
+			found[id] = withEffect(l.peers.describeLink(m.Address, a.err), "%s cannot join", nameOf(id))
 			continue
 		}
 		if a.value.Leaving || a.value.Excludes {
@@ -195,7 +196,7 @@ func (l *leader) admitMembers(ctx context.Context, v *membership.View, found map
 			err = l.makeChange(ctx, c, v.Servers)
 		}
 		if err != nil {
-			found[id] = faultFromError(err).causing("%s cannot join", nameOf(id))
+			found[id] = withEffect(faultFromError(err), "%s cannot join", nameOf(id))
 		} else if ctx.Err() != nil || time.Since(answered) > 2*askTimeout {
 			return // the other answers are too old
 		}

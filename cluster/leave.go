@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"postraft/cluster/clustererr"
 	"postraft/cluster/internal/attempt"
 	"postraft/cluster/internal/consensus"
 	"postraft/cluster/internal/membership"
@@ -111,7 +112,7 @@ func (n *Node) removeSelfPatiently(ctx context.Context) error {
 			return ErrLastMember
 		}
 		err := n.removeServer(ctx, n.id, &tried)
-		if err == nil || !errors.Is(tried.Reason(), ErrRefused) {
+		if err == nil || !errors.Is(tried.Reason(), clustererr.ErrRefused) {
 			return err
 		}
 		wait.Sleep(ctx, refusedLeavePause)
@@ -147,7 +148,7 @@ func (n *Node) removeServer(ctx context.Context, id string, tried *attempt.Histo
 		if err == nil {
 			return nil
 		}
-		if errors.Is(err, ErrRefused) {
+		if errors.Is(err, clustererr.ErrRefused) {
 			return tried.Failure(err)
 		}
 		if id == n.id && n.survey.unlisted.Load() {
@@ -232,12 +233,12 @@ func (l *leader) checkQuorum(departing string, remaining []string, answers map[s
 	switch {
 	case len(remaining) == 0:
 		return fmt.Errorf("%w: this is the only voter; it may have the last copy of the tables, so to dissolve the cluster, "+
-			"run \"postraft snapshot save FILE\" and stop the agent", ErrRefused)
+			"run \"postraft snapshot save FILE\" and stop the agent", clustererr.ErrRefused)
 	case consensus.IsMajority(remaining, answered):
 		return nil
 	case consensus.IsMajority(remaining, running):
 		return fmt.Errorf("%w: too few of the other voters responded in time", peer.ErrNotDone)
 	}
 	return fmt.Errorf("%w: without %s the cluster would lose quorum; first start, repair or remove the voters that have failed",
-		ErrRefused, nameOf(departing))
+		clustererr.ErrRefused, nameOf(departing))
 }

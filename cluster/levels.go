@@ -10,6 +10,8 @@ import (
 	"cmp"
 	"fmt"
 	"strings"
+
+	"postraft/cluster/clustererr"
 )
 
 // A release describes the program that a server runs.
@@ -30,7 +32,8 @@ func (l *leader) checkSupport(level int) error {
 		}
 	}
 	if len(outdated) > 0 {
-		return fmt.Errorf("%w: %s, which does not support this command: upgrade first", ErrRefused, strings.Join(outdated, " and "))
+		return fmt.Errorf("%w: %s, which does not support this command: upgrade first",
+			clustererr.ErrRefused, strings.Join(outdated, " and "))
 	}
 	return nil
 }

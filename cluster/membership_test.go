@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"postraft/cluster"
+	"postraft/cluster/clustererr"
 	"postraft/cluster/clustertest"
 	"postraft/dict/base/testkit"
 )
@@ -148,7 +149,7 @@ func TestNode_SameName(t *testing.T) {
 		case <-time.After(testkit.Patience):
 			t.Fatal("it goes on")
 		}
-		if err := second.Err(); !errors.Is(err, cluster.ErrRefused) || !strings.Contains(err.Error(), "--name") {
+		if err := second.Err(); !errors.Is(err, clustererr.ErrRefused) || !strings.Contains(err.Error(), "--name") {
 			t.Errorf("it ended because: %v", err)
 		}
 		if err := wantVoters(c, 3, "n1", "n2", "n3")(); err != nil {
@@ -174,7 +175,7 @@ func TestNode_SameDataDirectory(t *testing.T) {
 			t.Fatal("it goes on")
 		}
 		// The younger process may be the original after a restart, so the advice must not be to reset that one.
-		if err := second.Err(); !errors.Is(err, cluster.ErrRefused) || !strings.Contains(err.Error(), "the agent that has the copy") {
+		if err := second.Err(); !errors.Is(err, clustererr.ErrRefused) || !strings.Contains(err.Error(), "the agent that has the copy") {
 			t.Errorf("it ended because: %v", err)
 		}
 		c.Leader().Create("t")
@@ -257,21 +258,21 @@ func TestNode_RemoveKilled(t *testing.T) {
 		if members, err = c.Leader().Members(context.Background()); err != nil || len(members) != 3 {
 			t.Errorf("%d members, %v: %v", len(members), err, members)
 		}
-		if err := c.Leader().Remove(context.Background(), c.Followers()[0].Config.Name); !errors.Is(err, cluster.ErrRefused) {
+		if err := c.Leader().Remove(context.Background(), c.Followers()[0].Config.Name); !errors.Is(err, clustererr.ErrRefused) {
 			t.Errorf("a live node: %v", err)
 		}
 		killed.Config.Join = []string{c.Leader().Config.Gossip}
 		killed.Start() // it knows nothing of that yet
 		select {
 		case <-killed.Done():
-			if err := killed.Err(); !errors.Is(err, cluster.ErrRefused) || !strings.Contains(err.Error(), "was removed") {
+			if err := killed.Err(); !errors.Is(err, clustererr.ErrRefused) || !strings.Contains(err.Error(), "was removed") {
 				t.Errorf("a node that was removed ends with %v", err)
 			}
 		case <-time.After(testkit.Patience):
 			t.Fatal("a node that was removed goes on with its old tables")
 		}
 		killed.Kill()
-		if err := tryStart(killed); !errors.Is(err, cluster.ErrRefused) {
+		if err := tryStart(killed); !errors.Is(err, clustererr.ErrRefused) {
 			t.Errorf("it starts again: %v", err)
 		}
 		c.Agree()

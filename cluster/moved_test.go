@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"postraft/cluster"
+	"postraft/cluster/clustererr"
 	"postraft/cluster/clustertest"
 	"postraft/dict/base/testkit"
 )
@@ -135,7 +136,7 @@ func TestNode_CopyTakesOver(t *testing.T) {
 					original.Start()
 				}
 				c.Eventually("one of the two ends", func() error {
-					if err := ended(); !errors.Is(err, cluster.ErrRefused) {
+					if err := ended(); !errors.Is(err, clustererr.ErrRefused) {
 						return fmt.Errorf("the error is %v", err)
 					}
 					return nil

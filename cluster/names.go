@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 
+	"postraft/cluster/clustererr"
 	"postraft/cluster/trust"
 )
 
@@ -30,11 +31,11 @@ func (r *raftNode) findServer(nameOrID string) (string, error) {
 	ids := groupByName(r.serverIDs())[nameOrID]
 	switch len(ids) {
 	case 0:
-		return "", fmt.Errorf("%s: %w", nameOrID, ErrNoMember)
+		return "", fmt.Errorf("%s: %w", nameOrID, clustererr.ErrNoMember)
 	case 1:
 		return ids[0], nil
 	}
-	return "", fmt.Errorf("%w: %d members are named %s; give one of their IDs instead: %s", ErrRefused, len(ids), nameOrID,
+	return "", fmt.Errorf("%w: %d members are named %s; give one of their IDs instead: %s", clustererr.ErrRefused, len(ids), nameOrID,
 		strings.Join(ids, ", "))
 }
 

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"postraft/cluster"
+	"postraft/cluster/clustererr"
 	"postraft/cluster/clustertest"
 	"postraft/cluster/store"
 	"postraft/dict/base/testkit"
@@ -28,7 +29,7 @@ func TestNode_SharedName(t *testing.T) {
 		if warnings := strings.Join(n.Status().Warnings, "\n"); !strings.Contains(warnings, "same name mail ("+first+", "+second+")") {
 			t.Errorf("warnings: %q", warnings)
 		}
-		if err := n.Remove(t.Context(), "mail"); !errors.Is(err, cluster.ErrRefused) || !strings.Contains(err.Error(), second) {
+		if err := n.Remove(t.Context(), "mail"); !errors.Is(err, clustererr.ErrRefused) || !strings.Contains(err.Error(), second) {
 			t.Errorf("remove by name: %v", err)
 		}
 		if err := n.Remove(t.Context(), second); err != nil {

@@ -12,6 +12,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"postraft/cluster/clustererr"
 	"postraft/cluster/gossip"
 	"postraft/cluster/internal/attempt"
 	"postraft/cluster/internal/membership"
@@ -57,7 +58,7 @@ func (p *peers) ServerAddr(id raft.ServerID) (raft.ServerAddress, error) {
 		return "", fmt.Errorf("cannot send a message to %s: %w", id, err)
 	}
 	if address == "" {
-		return "", fmt.Errorf("cannot send a message to %s: %w", id, ErrNoMember)
+		return "", fmt.Errorf("cannot send a message to %s: %w", id, clustererr.ErrNoMember)
 	}
 	return raft.ServerAddress(address) + "#" + raft.ServerAddress(id), nil
 }

@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"postraft/cluster/clustererr"
 	"postraft/cluster/internal/consensus"
 	"postraft/cluster/internal/freshness"
 	"postraft/dict/base/wait"
@@ -187,7 +188,7 @@ func (n *Node) askForProof() error {
 func (n *Node) serveApplied(ctx context.Context, from string, payload []byte) error {
 	var applied consensus.Position
 	if err := json.Unmarshal(payload, &applied); err != nil {
-		return fmt.Errorf("%w: malformed position", ErrRefused)
+		return fmt.Errorf("%w: malformed position", clustererr.ErrRefused)
 	}
 	if err := n.Barrier(ctx); err != nil { // without it, this node might only believe that it leads
 		return err

@@ -11,6 +11,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
 
+	"postraft/cluster/clustererr"
 	"postraft/cluster/gossip"
 	"postraft/cluster/internal/disk"
 	"postraft/cluster/internal/inspect"
@@ -85,7 +86,7 @@ func (r *Recovery) inspect(name string) error {
 		return fmt.Errorf("%w; nothing was changed. First %s. Then recover another node that has the current tables. If there is none, %s",
 			report.Damage, saveAdvice(string(r.dir)), rebuildAdvice(string(r.dir)))
 	case name != "" && nameOf(report.ServerID) != name:
-		return fmt.Errorf("%w: %s belongs to the node %s, not to %s", ErrRefused, r.dir, nameOf(report.ServerID), name)
+		return fmt.Errorf("%w: %s belongs to the node %s, not to %s", clustererr.ErrRefused, r.dir, nameOf(report.ServerID), name)
 	}
 
 	r.report = report
@@ -104,7 +105,7 @@ func (r *Recovery) inspect(name string) error {
 		}
 	}
 	if r.self.ID == "" {
-		return fmt.Errorf("%w: %s was not a member of its cluster", ErrRefused, r.ID)
+		return fmt.Errorf("%w: %s was not a member of its cluster", clustererr.ErrRefused, r.ID)
 	}
 	return nil
 }

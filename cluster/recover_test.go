@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"postraft/cluster"
+	"postraft/cluster/clustererr"
 	"postraft/cluster/clustertest"
 	"postraft/dict/base/testkit"
 )
@@ -27,7 +28,7 @@ func TestRecovery(t *testing.T) {
 		}
 		survivor := c.Nodes[1]
 		survivor.Config.Join, survivor.Config.BootstrapExpect = nil, 0
-		if _, err := cluster.OpenRecovery(survivor.Config.DataDir, "n7"); !errors.Is(err, cluster.ErrRefused) {
+		if _, err := cluster.OpenRecovery(survivor.Config.DataDir, "n7"); !errors.Is(err, clustererr.ErrRefused) {
 			t.Errorf("with another name: %v", err)
 		}
 		if _, err := cluster.OpenRecovery(t.TempDir(), "n2"); !errors.Is(err, cluster.ErrNoState) {

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 
+	"postraft/cluster/nodestatus"
 	"postraft/cluster/trust"
 	"postraft/dict"
 )
@@ -20,18 +21,9 @@ import (
 var errLockedOut = fmt.Errorf("node may lack recent changes, because its secret or certificate does not match the cluster's: %w",
 	dict.ErrRetry)
 
-// A Refusal says that members are running, but that they and this node do not accept each other's secret or certificate.
-type Refusal struct {
-	By    []string // names of those members
-	Cause error    // of the failed handshake with one of them
-
-	// LockedOut says that this node seems to be the one in the wrong. It answers RETRY instead of "not found".
-	LockedOut bool
-}
-
 // noteRefusals takes the outcomes of the requests of one round, by server id.
 func (s *survey) noteRefusals(results map[string]answer[peerStatus]) {
-	var refusal Refusal
+	var refusal nodestatus.Refusal
 	refusing := map[string]bool{}
 	for _, id := range slices.Sorted(maps.Keys(results)) {
 		if results[id].err == nil {
@@ -79,7 +71,7 @@ func (s *survey) isLockedOut(refusing map[string]bool, accepting map[string]peer
 }
 
 // activeRefusal returns the refusal of the latest round, or nil. A refusal does not matter while a leader keeps this node current.
-func (s *survey) activeRefusal() *Refusal {
+func (s *survey) activeRefusal() *nodestatus.Refusal {
 	refusal := s.refusal.Load()
 	if refusal == nil || s.lookups.isCurrent() {
 		return nil

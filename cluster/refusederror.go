@@ -2,6 +2,8 @@ package cluster
 
 // This file has the error with which the cluster refuses a request of an operator, such as the removal of a running node.
 
+import "postraft/cluster/clustererr"
+
 // A refusedError is an ErrRefused that keeps its cause and its hint apart, so that a command can show them as two sentences.
 type refusedError struct {
 	cause string // such as "node mx2 is running"
@@ -10,7 +12,7 @@ type refusedError struct {
 
 // Error implements error.
 func (e refusedError) Error() string {
-	text := ErrRefused.Error() + ": " + e.cause
+	text := clustererr.ErrRefused.Error() + ": " + e.cause
 	if e.hint == "" {
 		return text
 	}
@@ -19,7 +21,7 @@ func (e refusedError) Error() string {
 
 // Unwrap returns ErrRefused.
 func (e refusedError) Unwrap() error {
-	return ErrRefused
+	return clustererr.ErrRefused
 }
 
 // Summary returns the cause and the hint.

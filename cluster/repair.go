@@ -27,6 +27,7 @@ import (
 	"sync"
 	"time"
 
+	"postraft/cluster/clustererr"
 	"postraft/cluster/gossip"
 	"postraft/cluster/internal/membership"
 	"postraft/cluster/peer"
@@ -113,7 +114,7 @@ func (c *repairClient) run(ctx context.Context, gossipAddresses []string) error 
 	for {
 		c.members.Join(gossipAddresses) // If nobody answers, askLeader reports that.
 		err := c.askLeader(ctx)
-		if err == nil || errors.Is(err, ErrRefused) || time.Now().After(deadline) {
+		if err == nil || errors.Is(err, clustererr.ErrRefused) || time.Now().After(deadline) {
 			return err
 		}
 		wait.Sleep(ctx, repairRetryPause)
@@ -174,7 +175,7 @@ func (l *leader) serveRepair(ctx context.Context, id, token string) error {
 	defer l.raft.reconfiguring.Release()
 
 	if !l.raft.isServer(id) {
-		return fmt.Errorf("%w: %s is not a member", ErrRefused, id)
+		return fmt.Errorf("%w: %s is not a member", clustererr.ErrRefused, id)
 	}
 	if err := l.verifyRepairToken(ctx, id, token); err != nil {
 		return err
@@ -196,9 +197,9 @@ func (l *leader) verifyRepairToken(ctx context.Context, id, token string) error 
 	switch {
 	case err == nil && answer == token:
 		return nil
-	case err == nil || errors.Is(err, ErrRefused):
+	case err == nil || errors.Is(err, clustererr.ErrRefused):
 		return fmt.Errorf("%w: the agent at %s has the same node ID, so this data directory is a copy; give this node another name",
-			ErrRefused, address)
+			clustererr.ErrRefused, address)
 	default:
 		return fmt.Errorf("%w: the cluster knows this node at %s, and cannot reach it there", peer.ErrNotDone, address)
 	}

@@ -8,8 +8,10 @@ import (
 	"syscall"
 	"time"
 
+	"postraft/cluster/clustererr"
 	"postraft/cluster/internal/disk"
 	"postraft/cluster/internal/freshness"
+	"postraft/cluster/nodestatus"
 	"postraft/cluster/peer"
 	"postraft/dict"
 	"postraft/fsm"
@@ -63,7 +65,7 @@ func (n *Node) serveRequest(ctx context.Context, from string, kind byte, payload
 		return json.Marshal(n.fsm.Checkpoints())
 	case askDiscard:
 		if from != n.raft.leaderID() || from == n.id {
-			return nil, fmt.Errorf("%w: %s is not the leader", ErrRefused, nameOf(from))
+			return nil, fmt.Errorf("%w: %s is not the leader", clustererr.ErrRefused, nameOf(from))
 		}
 		return nil, n.lookups.discardDiverged(string(payload))
 	}
@@ -73,7 +75,7 @@ func (n *Node) serveRequest(ctx context.Context, from string, kind byte, payload
 	if answer := n.cfg.Answerers[Topic(kind)]; answer != nil {
 		return answer(n, nameOf(from), payload), nil
 	}
-	return nil, fmt.Errorf("%w: unknown request type %d; the sender may run a newer version", ErrRefused, kind)
+	return nil, fmt.Errorf("%w: unknown request type %d; the sender may run a newer version", clustererr.ErrRefused, kind)
 }
 
 // serveStatus answers askStatus. Only the request of a leader has a notice.
@@ -105,7 +107,7 @@ func (n *Node) takeNotice(from string, told notice) {
 func (n *Node) servePropose(ctx context.Context, command []byte) ([]byte, error) {
 	// Every node stops when it finds an entry in its log that it cannot decode. So such a command must not get there.
 	if err := fsm.CheckCommand(command); err != nil {
-		return nil, fmt.Errorf("%w: the leader %s does not support the command: %w", ErrRefused, n.cfg.Name, err)
+		return nil, fmt.Errorf("%w: the leader %s does not support the command: %w", clustererr.ErrRefused, n.cfg.Name, err)
 	}
 	if err := n.disk.Err(); err != nil {
 		return nil, dict.WithKind(peer.ErrNotDone, err)
@@ -159,8 +161,8 @@ type peerStatus struct {
 	Agreed      time.Time          `json:"agreed,omitzero"` // the agreed time; zero if no leader has told the node
 
 	// These are Disk and LeaderFault in parts.
-	DiskParts        Fault `json:"disk_parts,omitzero"`
-	LeaderFaultParts Fault `json:"leader_fault_parts,omitzero"`
+	DiskParts        nodestatus.Fault `json:"disk_parts,omitzero"`
+	LeaderFaultParts nodestatus.Fault `json:"leader_fault_parts,omitzero"`
 
 	// Inventory is sent only with Excludes.
 	Inventory *Inventory `json:"inventory,omitempty"`
@@ -217,9 +219,6 @@ func (n *Node) peerStatus(from string) peerStatus {
 	s.setLeaderFault(n.survey.faultWith(from))
 	return s
 }
-
-// ErrRefused says that the cluster rejects a request. The error text gives the reason.
-var ErrRefused = peer.ErrRefused
 
 // nodeIsGone reports whether an error shows that a node's process has ended: nothing listens on its port, or another node
 // does. Gossip needs about ten seconds to notice a killed process.

@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"postraft/cluster"
+	"postraft/cluster/clustererr"
 	"postraft/cluster/clustertest"
 	"postraft/dict/base/testkit"
 	"postraft/fsm"
@@ -44,7 +45,7 @@ func TestTransfer_FullDiskUnnoticed(t *testing.T) {
 			t.Fatalf("fill the disk: %v", err)
 		}
 		err := leader.TransferLeader(t.Context(), successor)
-		if !errors.Is(err, cluster.ErrRefused) || !strings.Contains(err.Error(), "no space left in") {
+		if !errors.Is(err, clustererr.ErrRefused) || !strings.Contains(err.Error(), "no space left in") {
 			t.Fatalf("transfer to a full disk: %v", err)
 		}
 

@@ -11,86 +11,14 @@ import (
 	"github.com/hashicorp/raft"
 
 	"postraft/cluster/internal/event"
-	"postraft/cluster/peer"
+	"postraft/cluster/nodestatus"
 	"postraft/cluster/store"
-	"postraft/fsm"
 )
 
-// Status is what a node reports about itself.
-type Status struct {
-	Name         string          `json:"name"`
-	ID           string          `json:"id"`
-	Version      string          `json:"version"` // of the program
-	Address      string          `json:"address"`
-	Gossip       string          `json:"gossip"`
-	State        string          `json:"state"`  // leader, follower, candidate
-	Role         string          `json:"role"`   // RoleVoter or RoleNonvoter; empty if the node is not a server of a cluster
-	Leader       string          `json:"leader"` // name; empty when none is known
-	Term         uint64          `json:"term"`
-	AppliedIndex uint64          `json:"applied_index"` // index of the newest entry that the tables contain
-	CommitIndex  uint64          `json:"commit_index"`  // index of the newest entry that this node knows to be committed
-	Behind       uint64          `json:"behind"`        // how many known committed entries the tables do not contain
-	LastLogIndex uint64          `json:"last_log_index"`
-	Ready        bool            `json:"ready"`
-	NotReady     string          `json:"not_ready,omitempty"` // why the node is not Ready; empty if it is
-	Staleness    time.Duration   `json:"-"`                   // since contact with a leader, or since the start; 0 on the leader
-	Tables       []fsm.TableInfo `json:"tables"`
-	TableMemory  TableMemory     `json:"-"`
-	TooSmall     []TableMemory   `json:"-"`        // of the nonvoters whose limit the tables exceed
-	Warnings     []string        `json:"warnings"` // the packages above add more
-
-	// Conditions is what the node's own Warnings were rendered from.
-	Conditions []Condition `json:"-"`
-
-	// Waiting says why the node has no cluster yet. It is zero if the node has one.
-	Waiting Condition `json:"-"`
-
-	// Notes are advice that needs no action. Unlike warnings, they fire no alert, and a healthy cluster may have some.
-	Notes []string `json:"notes,omitempty"`
-
-	Voters       []string `json:"voters"`        // names
-	VotersWanted int      `json:"voters_wanted"` // how many voters the cluster keeps, at most the number of members that may vote
-	Alive        []string `json:"alive"`         // names of the servers that are not known to be down
-	Failed       []string `json:"failed"`        // names of the other servers
-	VoterIDs     []string `json:"-"`             // server ids, in the order of Voters
-	FailedIDs    []string `json:"-"`             // server ids, in the order of Failed
-	GossipHealth int      `json:"-"`             // memberlist's health score of this node: 0 is healthy, 8 is the worst
-
-	// Faults are what the leader has found wrong with members, by server id. FaultOf returns the parts of a sentence.
-	Faults     map[string]string `json:"-"`
-	faultParts map[string]Fault
-
-	// FailingDisks has the server ids whose fault is that they cannot write to their disks.
-	FailingDisks []string `json:"-"`
-
-	// LimitedRules are the pattern rules that have exceeded the work limit on this node.
-	LimitedRules []fsm.LimitedRule `json:"-"`
-
-	// Refusal is nil unless members refuse this node while no leader keeps it current.
-	Refusal *Refusal `json:"-"`
-
-	// ClockOffset is how far the clock of the host is ahead of the time on which the voters agree.
-	ClockOffset time.Duration `json:"-"`
-
-	// DivergedFiles are the snapshot files in which this node has saved tables that differed from the cluster's, the oldest first.
-	DivergedFiles []string `json:"-"`
-
-	Started   time.Time         `json:"-"`
-	Discarded string            `json:"-"` // why the node discarded its data at the start; empty if it did not
-	Rejoins   bool              `json:"-"` // the node has discarded its data, and waits for its old cluster
-	Strangers peer.Strangers    `json:"-"`
-	Events    map[string]uint64 `json:"-"` // how often each event has happened since the start
-
-	Disk        error         `json:"-"` // why this node cannot write; nil if it can
-	DiskBusy    time.Duration `json:"-"` // how long the oldest unfinished write has taken so far
-	DiskSlowest time.Duration `json:"-"` // duration of the slowest write in the last ten seconds
-	Certificate time.Time     `json:"-"` // when the operator's certificate expires; zero if there is none
-}
-
 // Status returns the node's own state. It does not ask other nodes.
-func (n *Node) Status() Status {
+func (n *Node) Status() nodestatus.Status {
 	state, disk := n.fsm.State(), n.disk.Health()
-	s := Status{
+	s := nodestatus.Status{
 		Name: n.cfg.Name, ID: n.id, Version: n.cfg.Version, Address: n.port.Address(), Gossip: n.members.Address(),
 		State: n.raft.reportedState(), Leader: nameOf(n.lookups.reportedLeader()), Term: n.raft.CurrentTerm(),
 		AppliedIndex: state.Index, CommitIndex: max(state.Index, n.raft.CommitIndex()), LastLogIndex: n.raft.LastIndex(),
@@ -98,7 +26,8 @@ func (n *Node) Status() Status {
 		Tables: state.Tables(), TableMemory: n.TableMemory(), GossipHealth: n.members.HealthScore(),
 		Disk: n.disk.Err(), DiskBusy: disk.Busy, DiskSlowest: disk.Slowest, Certificate: n.identity.CertificateEnd(),
 		Started: n.openedAt, Discarded: n.disk.Discarded, Rejoins: !n.raft.formed() && n.disk.Dir.Has(store.RejoinMark),
-		Strangers: n.port.Strangers(), Events: n.events.Counts(), Conditions: n.conditions(), LimitedRules: state.LimitedRules(),
+		Strangers: nodestatus.Strangers(n.port.Strangers()), Events: n.events.Counts(),
+		Conditions: n.conditions(), LimitedRules: state.LimitedRules(),
 		Voters: []string{}, Alive: []string{}, Failed: []string{}, // in JSON, an empty list is not null
 	}
 	err := n.CheckServing("")
@@ -117,7 +46,7 @@ func (n *Node) Status() Status {
 	s.DivergedFiles = n.disk.DivergedFiles()
 	leaderReport := n.report.Load()
 	s.Faults = leaderReport.Faults
-	s.faultParts = leaderReport.FaultParts
+	s.FaultParts = leaderReport.FaultParts
 	s.FailingDisks = leaderReport.FailingDisks
 	for _, condition := range s.Conditions {
 		s.Warnings = append(s.Warnings, condition.String())
@@ -136,7 +65,7 @@ func (r *raftNode) reportedState() string {
 }
 
 // addServers sets the fields of s that depend on the servers of the cluster.
-func (n *Node) addServers(s *Status) {
+func (n *Node) addServers(s *nodestatus.Status) {
 	for _, id := range n.raft.serverIDs() {
 		m, alive := n.members.Member(id)
 		if alive && !n.lastProbe.Load().hasFoundDown(id) {
@@ -149,7 +78,7 @@ func (n *Node) addServers(s *Status) {
 			s.Voters = append(s.Voters, nameOf(id))
 			s.VoterIDs = append(s.VoterIDs, id)
 		} else if taken := s.TableMemory.Taken; m.TooSmallFor(taken) {
-			s.TooSmall = append(s.TooSmall, TableMemory{taken, m.MaxBytes, nameOf(id)})
+			s.TooSmall = append(s.TooSmall, nodestatus.TableMemory{Taken: taken, Limit: m.MaxBytes, Node: nameOf(id)})
 		}
 		if id == n.id {
 			s.Role = n.raft.role(id)
@@ -160,8 +89,8 @@ func (n *Node) addServers(s *Status) {
 
 // Values of Member.Role and Member.Alive.
 const (
-	RoleVoter    = "voter"
-	RoleNonvoter = "nonvoter"
+	RoleVoter    = nodestatus.RoleVoter
+	RoleNonvoter = nodestatus.RoleNonvoter
 	Alive        = "alive"
 	Failed       = "failed"
 )

@@ -9,8 +9,10 @@ import (
 	"sync/atomic"
 	"time"
 
+	"postraft/cluster/clustererr"
 	"postraft/cluster/internal/conflict"
 	"postraft/cluster/internal/freshness"
+	"postraft/cluster/nodestatus"
 	"postraft/dict"
 	"postraft/dict/base/wait"
 )
@@ -38,11 +40,11 @@ type survey struct {
 	unlisted atomic.Bool // in the latest answers, the leader of this node's cluster does not list this node
 	reporter string      // id of the leader that the latest answers have named; only run uses it
 
-	cloneAddress atomic.Pointer[string]      // where another agent with this node's server id may run; nil if nowhere
-	leaderFault  atomic.Pointer[leaderFault] // nil if the latest request to the leader was answered
-	refusal      atomic.Pointer[Refusal]     // nil if no member has refused this node in the latest round
-	silentLeader lasting                     // id of the leader while that does not answer
-	foreign      lasting                     // ids of the members that belong to another cluster
+	cloneAddress atomic.Pointer[string]             // where another agent with this node's server id may run; nil if nowhere
+	leaderFault  atomic.Pointer[leaderFault]        // nil if the latest request to the leader was answered
+	refusal      atomic.Pointer[nodestatus.Refusal] // nil if no member has refused this node in the latest round
+	silentLeader lasting                            // id of the leader while that does not answer
+	foreign      lasting                            // ids of the members that belong to another cluster
 
 	ownInventory     func() Inventory
 	foreignInventory atomic.Pointer[Inventory] // the largest among those members; nil if one of them does not tell
@@ -51,7 +53,7 @@ type survey struct {
 // A leaderFault says why this node gets no answers from a leader.
 type leaderFault struct {
 	leader      string // server id
-	description Fault
+	description nodestatus.Fault
 }
 
 // run returns when the node has ended.
@@ -207,7 +209,7 @@ func (s *survey) stopNode(reason error) {
 	case errors.Is(reason, conflict.ErrSameName):
 		s.peers.members.Leave() // If this fails, the others notice the stop a few seconds later.
 	}
-	s.fail(dict.WithKind(ErrRefused, reason))
+	s.fail(dict.WithKind(clustererr.ErrRefused, reason))
 }
 
 // rejoin restarts the node without its data, so that it joins as a new member.
@@ -229,10 +231,10 @@ func (s *survey) noteLeaderAnswer(leader string, err error) {
 }
 
 // faultWith describes why this node gets no answers from a leader. It returns zero if it gets them.
-func (s *survey) faultWith(leader string) Fault {
+func (s *survey) faultWith(leader string) nodestatus.Fault {
 	fault := s.leaderFault.Load()
 	if fault == nil || fault.leader != leader {
-		return Fault{}
+		return nodestatus.Fault{}
 	}
 	return fault.description
 }
@@ -283,7 +285,7 @@ func (s *survey) foreignMembers() []string {
 }
 
 // warnings tells the operator what to do about other clusters, if there are any.
-func (s *survey) warnings() []Condition {
+func (s *survey) warnings() []nodestatus.Condition {
 	var names []string
 	for _, id := range s.foreignMembers() {
 		names = append(names, nameOf(id))
@@ -292,7 +294,7 @@ func (s *survey) warnings() []Condition {
 		return nil
 	}
 	contents, advice := compareClusters(s.ownInventory(), s.foreignInventory.Load())
-	return []Condition{{
+	return []nodestatus.Condition{{
 		Text:   fmt.Sprintf("another cluster with the same secret is running on %s and shares no data with this one: %s", strings.Join(names, ", "), contents),
 		Advice: advice,
 	}}
@@ -300,14 +302,14 @@ func (s *survey) warnings() []Condition {
 
 // describeTwoClusters is the counterpart of warnings for a new node, which belongs to neither cluster. It returns the zero value if no other
 // cluster is known.
-func (s *survey) describeTwoClusters() Condition {
+func (s *survey) describeTwoClusters() nodestatus.Condition {
 	foreign := s.foreignMembers()
 	if len(foreign) == 0 {
-		return Condition{}
+		return nodestatus.Condition{}
 	}
 	own := namedCluster{member: nameOf(s.id), inventory: new(s.ownInventory())}
 	other := namedCluster{member: nameOf(foreign[0]), inventory: s.foreignInventory.Load()}
-	return Condition{
+	return nodestatus.Condition{
 		Text:   fmt.Sprintf("no node can join while two clusters with the same secret are running: %v, and %v", own, other),
 		Advice: chooseCluster(own, other),
 	}

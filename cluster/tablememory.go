@@ -4,27 +4,14 @@ package cluster
 // This file finds the lowest of those limits.
 
 import (
-	"fmt"
-
 	"github.com/hashicorp/raft"
+
+	"postraft/cluster/nodestatus"
 )
 
-// TableMemory is how much memory the tables use, and how much they may use.
-type TableMemory struct {
-	Taken int64  // bytes in use, as fsm.State.Size counts them
-	Limit int64  // bytes: the lowest MaxTableBytes of all voters that this node knows; 0 means no limit
-	Node  string // name of the node with that limit
-}
-
-func (m TableMemory) String() string {
-	const mb = 1 << 20
-	return fmt.Sprintf("they use %.1f MB of memory, and max_table_bytes on %s is %.1f MB", float64(m.Taken)/mb, m.Node,
-		float64(m.Limit)/mb)
-}
-
 // TableMemory returns how much memory the tables use, and how much they may use.
-func (n *Node) TableMemory() TableMemory {
-	memory := TableMemory{Taken: n.fsm.State().Size()}
+func (n *Node) TableMemory() nodestatus.TableMemory {
+	memory := nodestatus.TableMemory{Taken: n.fsm.State().Size()}
 	for _, server := range n.raft.servers() {
 		if server.Suffrage != raft.Voter {
 			continue

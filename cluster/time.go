@@ -17,6 +17,7 @@ import (
 	"fmt"
 	"time"
 
+	"postraft/cluster/clustererr"
 	"postraft/cluster/internal/clock"
 )
 
@@ -59,7 +60,7 @@ func (n *Node) WaitForTime(ctx context.Context) error {
 			return err
 		}
 		if err != nil {
-			return fmt.Errorf("this node has not learned the time on which the voters agree: %w", ErrNoLeader)
+			return fmt.Errorf("this node has not learned the time on which the voters agree: %w", clustererr.ErrNoLeader)
 		}
 	}
 	return nil

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"postraft/cluster/clustererr"
 	"postraft/cluster/internal/attempt"
 	"postraft/cluster/peer"
 	"postraft/dict"
@@ -78,7 +79,7 @@ func (n *Node) transferOnce(ctx context.Context, target string) error {
 			return nil
 		}
 		err := n.peers.tryLeader(ctx, &tried, askTransfer, []byte(target))
-		if errors.Is(err, ErrRefused) {
+		if errors.Is(err, clustererr.ErrRefused) {
 			return tried.Failure(err)
 		}
 		// The leader has tried for its whole time. Another attempt would be cut short, and its outcome would be unknown.
@@ -128,7 +129,7 @@ func (l *leader) transferTo(ctx context.Context, target string) error {
 			server := l.raft.server(successor)
 			err = l.raft.await(ctx, l.raft.LeadershipTransferToServer(server.ID, server.Address))
 		case target != "" && errors.Is(err, errUnfitToLead):
-			return tried.Failure(fmt.Errorf("%w: %v", ErrRefused, err))
+			return tried.Failure(fmt.Errorf("%w: %v", clustererr.ErrRefused, err))
 		default:
 			err = fmt.Errorf("%w: %v", peer.ErrNotDone, err)
 		}

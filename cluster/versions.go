@@ -5,6 +5,8 @@ package cluster
 import (
 	"fmt"
 	"strings"
+
+	"postraft/cluster/nodestatus"
 )
 
 // A member must run at least this release, because nodes understand only the messages that it and later ones send.
@@ -27,7 +29,7 @@ func isTooOld(version string) bool {
 }
 
 // versionWarnings returns one warning that lists all running servers that are too old.
-func (n *Node) versionWarnings() []Condition {
+func (n *Node) versionWarnings() []nodestatus.Condition {
 	var outdated []string
 	for _, id := range n.raft.serverIDs() {
 		member, isAlive := n.members.Member(id)
@@ -38,7 +40,7 @@ func (n *Node) versionWarnings() []Condition {
 	if len(outdated) == 0 {
 		return nil
 	}
-	return []Condition{{
+	return []nodestatus.Condition{{
 		Text: strings.Join(outdated, ", ") + ", which is too old to share a cluster with this node",
 		Advice: fmt.Sprintf("install %d.%d.0 on all such nodes first, or stop all agents and upgrade them together",
 			oldestMajor, oldestMinor),

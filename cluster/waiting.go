@@ -16,6 +16,7 @@ import (
 	"strings"
 
 	"postraft/cluster/gossip"
+	"postraft/cluster/nodestatus"
 )
 
 const (
@@ -26,9 +27,9 @@ const (
 )
 
 // describeWaiting says what this node is waiting for. It returns the zero value if the node has a cluster.
-func (n *Node) describeWaiting() Condition {
+func (n *Node) describeWaiting() nodestatus.Condition {
 	if n.raft.formed() {
-		return Condition{}
+		return nodestatus.Condition{}
 	}
 	alive := n.members.Alive()
 	var inCluster []string
@@ -45,39 +46,42 @@ func (n *Node) describeWaiting() Condition {
 	case twoClusters.Text != "":
 		return twoClusters
 	case len(inCluster) > 0:
-		return Condition{
+		return nodestatus.Condition{
 			Text: fmt.Sprintf("it has found the cluster of %s, whose leader has not added it", inCluster[0]),
 			Advice: fmt.Sprintf("if that lasts, check that the members can reach %s, and that %s has a leader; run there: postraft status",
 				n.port.Address(), inCluster[0]),
 		}
 	case n.bootstrap.sawCluster.Load():
-		return Condition{Text: "it has lost contact with the cluster that it had found", Advice: checkJoinAdvice}
+		return nodestatus.Condition{Text: "it has lost contact with the cluster that it had found", Advice: checkJoinAdvice}
 	case len(founders) > 0:
 		return describeBootstrap(founders)
 	case len(alive) > 1:
-		return Condition{
+		return nodestatus.Condition{
 			Text:   fmt.Sprintf("%d agents have found each other, but none has a cluster, and no voter has --bootstrap-expect", len(alive)),
 			Advice: joinAdvice + "; " + bootstrapAdvice,
 		}
 	case len(n.cfg.Join) > 0:
-		return Condition{
+		return nodestatus.Condition{
 			Text:   "it has found no other agent at " + strings.Join(n.cfg.Join, ", "),
 			Advice: checkJoinAdvice + "; " + bootstrapAdvice,
 		}
 	default:
-		return Condition{Text: "it knows no other agent, and may not form a cluster alone", Advice: joinAdvice + "; " + bootstrapAdvice}
+		return nodestatus.Condition{
+			Text:   "it knows no other agent, and may not form a cluster alone",
+			Advice: joinAdvice + "; " + bootstrapAdvice,
+		}
 	}
 }
 
 // describeBootstrap says why some agents that want to form a cluster have not done so. founders must not be empty.
-func describeBootstrap(founders map[int][]string) Condition {
+func describeBootstrap(founders map[int][]string) nodestatus.Condition {
 	sizes := slices.Sorted(maps.Keys(founders))
 	if len(sizes) > 1 {
 		var settings []string
 		for _, size := range sizes {
 			settings = append(settings, fmt.Sprintf("%d on %s", size, strings.Join(founders[size], " and ")))
 		}
-		return Condition{
+		return nodestatus.Condition{
 			Text:   "the agents disagree on --bootstrap-expect, which is " + strings.Join(settings, ", but "),
 			Advice: "restart them with the same number",
 		}
@@ -87,13 +91,13 @@ func describeBootstrap(founders map[int][]string) Condition {
 	names := founders[size]
 	found := fmt.Sprintf("it needs %d agents with --bootstrap-expect %[1]d, and has found %s", size, strings.Join(names, ", "))
 	if len(names) < size {
-		return Condition{
+		return nodestatus.Condition{
 			Text: found,
 			Advice: "start the others with that flag and with --join; " +
 				"if they are running, check that the members in join are reachable and have the same secret",
 		}
 	}
-	return Condition{
+	return nodestatus.Condition{
 		Text:   found,
 		Advice: "if the cluster does not form within seconds, check that they can reach each other at the addresses in: postraft members",
 	}

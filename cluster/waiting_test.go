@@ -9,7 +9,9 @@ import (
 	"time"
 
 	"postraft/cluster"
+	"postraft/cluster/clustererr"
 	"postraft/cluster/clustertest"
+	"postraft/cluster/nodestatus"
 	"postraft/cluster/trust"
 	"postraft/dict/base/testkit"
 )
@@ -65,7 +67,7 @@ func TestWaiting_ExistingCluster(t *testing.T) {
 
 		c.Nodes[1].Start()
 		n.WaitReady()
-		if waiting := n.Status().Waiting; waiting != (cluster.Condition{}) {
+		if waiting := n.Status().Waiting; waiting != (nodestatus.Condition{}) {
 			t.Errorf("a member is waiting: %v", waiting)
 		}
 	})
@@ -82,7 +84,7 @@ func TestWaiting_TwoClusters(t *testing.T) {
 		other := c.Add(withoutJoin, func(cfg *cluster.Config) { cfg.BootstrapExpect = 1 })
 		other.WaitReady()
 		other.Create("t")
-		if err := other.Join(t.Context(), []string{first.Status().Gossip}); !errors.Is(err, cluster.ErrRefused) {
+		if err := other.Join(t.Context(), []string{first.Status().Gossip}); !errors.Is(err, clustererr.ErrRefused) {
 			t.Fatalf("the join of the second cluster: %v", err)
 		}
 

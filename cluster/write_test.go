@@ -5,6 +5,7 @@ import (
 	"errors"
 	"testing"
 
+	"postraft/cluster/clustererr"
 	"postraft/cluster/internal/writequeue"
 	"postraft/cluster/peer"
 	"postraft/dict"
@@ -20,9 +21,9 @@ func TestWrite_States(t *testing.T) {
 	}{
 		{writequeue.Waiting, nil, writequeue.Done, nil},
 		{writequeue.Sent, nil, writequeue.Done, nil},
-		{writequeue.Waiting, errNotLeader, writequeue.Waiting, ErrNoLeader},
+		{writequeue.Waiting, errNotLeader, writequeue.Waiting, clustererr.ErrNoLeader},
 		{writequeue.Sent, errNotLeader, writequeue.Sent, dict.ErrUnknownOutcome},
-		{writequeue.Waiting, peer.ErrRefused, writequeue.Refused, ErrRefused},
+		{writequeue.Waiting, peer.ErrRefused, writequeue.Refused, clustererr.ErrRefused},
 		{writequeue.Sent, peer.ErrRefused, writequeue.Sent, dict.ErrUnknownOutcome},
 		{writequeue.Waiting, peer.ErrUnknown, writequeue.Sent, dict.ErrUnknownOutcome},
 		{writequeue.Waiting, context.DeadlineExceeded, writequeue.Sent, dict.ErrUnknownOutcome},
@@ -32,7 +33,7 @@ func TestWrite_States(t *testing.T) {
 		if state != c.wantState || errors.Is(err, dict.ErrRetry) == (c.err == nil) {
 			t.Errorf("%v in state %d: state %d and error %v, want state %d", c.err, c.previous, state, err, c.wantState)
 		}
-		for _, sentinel := range []error{ErrNoLeader, ErrRefused, dict.ErrUnknownOutcome} {
+		for _, sentinel := range []error{clustererr.ErrNoLeader, clustererr.ErrRefused, dict.ErrUnknownOutcome} {
 			if errors.Is(err, sentinel) != (sentinel == c.wantErr) {
 				t.Errorf("%v in state %d: the caller gets %q, want only %q", c.err, c.previous, err, c.wantErr)
 			}

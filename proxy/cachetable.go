@@ -28,9 +28,6 @@ type (
 
 	// A CacheWrite is an update or a deletion that a CacheBuffer hands to its owner.
 	CacheWrite = cachebuffer.Write
-
-	// CacheCounts describe a CacheBuffer.
-	CacheCounts = cachebuffer.Counts
 )
 
 // CachePeers are the other relays, each of which has its own CacheBuffer.

@@ -9,53 +9,14 @@ import (
 	"time"
 
 	"postraft/proxy/internal/wire"
+	"postraft/proxy/proxystats"
 )
-
-// Counts are the statistics of a Server since its start, for metrics.
-type Counts struct {
-	Services []ServiceCounts // sorted by name
-	Lookup   Latency
-	Write    Latency  // of updates and deletes
-	Denials  []Denial // of the tables that have not been served since, oldest first; their number is limited
-	Caches   CacheCounts
-}
-
-// ServiceCounts are the sums over all services of one name.
-type ServiceCounts struct {
-	Name        string
-	Open        int           // current connections
-	Connections uint64        // since the start
-	Malformed   uint64        // requests that could not be parsed or had no valid table name
-	Passed      uint64        // requests that the stock proxymap(8) answered
-	NotPassed   uint64        // requests that the stock proxymap(8) should have answered and did not
-	Tables      []TableCounts // sorted by name
-}
-
-// TableCounts are the statistics of one raft table. Those with an empty Name are for all other tables: raft tables that
-// neither exist nor are approved, and tables of other types, of which only denied requests are counted.
-type TableCounts struct {
-	Name                                 string
-	Lookups, Updates, Deletes, Sequences Results
-	Denied                               uint64
-	Asked                                time.Time // time of the last request that was not denied; zero if there was none
-}
-
-// Results are numbers of requests by reply status.
-type Results struct{ OK, NoKey, Retry, Config uint64 }
 
 // latencyBounds are the upper bounds of the buckets of a Latency.
 var latencyBounds = [...]time.Duration{
 	5 * time.Microsecond, 10 * time.Microsecond, 50 * time.Microsecond, 100 * time.Microsecond, 250 * time.Microsecond,
 	time.Millisecond, 2500 * time.Microsecond, 5 * time.Millisecond, 10 * time.Millisecond, 25 * time.Millisecond,
 	100 * time.Millisecond, 500 * time.Millisecond, 2500 * time.Millisecond, 5 * time.Second,
-}
-
-// Latency is a histogram of the time from the arrival of a request to its reply. Buckets maps an upper bound in seconds
-// to the number of requests that took at most so long.
-type Latency struct {
-	Buckets map[float64]uint64
-	Count   uint64
-	Sum     time.Duration
 }
 
 const (
@@ -185,8 +146,8 @@ func (l *latencyCounters) observe(took time.Duration, n int) {
 	l.sum.Add(int64(n) * int64(took))
 }
 
-func (l *latencyCounters) load() Latency {
-	sum := Latency{Buckets: map[float64]uint64{}, Sum: time.Duration(l.sum.Load())}
+func (l *latencyCounters) load() proxystats.Latency {
+	sum := proxystats.Latency{Buckets: map[float64]uint64{}, Sum: time.Duration(l.sum.Load())}
 	for i := range l.counts {
 		sum.Count += l.counts[i].Load()
 		if i < len(latencyBounds) {
@@ -197,12 +158,12 @@ func (l *latencyCounters) load() Latency {
 }
 
 // Counts returns the statistics since the start of the server.
-func (s *Server) Counts() Counts {
+func (s *Server) Counts() proxystats.Counts {
 	c := &s.counters
 	c.mu.Lock()
 	services := maps.Clone(c.services)
 	c.mu.Unlock()
-	all := Counts{Lookup: c.lookup.load(), Write: c.write.load(), Denials: s.denials.list()}
+	all := proxystats.Counts{Lookup: c.lookup.load(), Write: c.write.load(), Denials: s.denials.list()}
 	if s.cfg.Caches != nil {
 		all.Caches = s.cfg.Caches.Counts()
 	}
@@ -224,27 +185,27 @@ func (s *Server) LookupsByInstance() map[string]uint64 {
 	return lookups
 }
 
-func (s *serviceCounters) load(name string) ServiceCounts {
+func (s *serviceCounters) load(name string) proxystats.ServiceCounts {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	counts := ServiceCounts{
+	counts := proxystats.ServiceCounts{
 		Name: name, Open: int(s.open.Load()), Connections: s.connections.Load(),
 		Malformed: s.malformed.Load(), Passed: s.passed.Load(), NotPassed: s.notPassed.Load(),
 	}
 	for table, t := range s.tables {
-		c := TableCounts{Name: table, Denied: t.denied.Load(), Lookups: t.resultsOf(wire.Lookup), Updates: t.resultsOf(wire.Update),
-			Deletes: t.resultsOf(wire.Delete), Sequences: t.resultsOf(wire.Sequence)}
+		c := proxystats.TableCounts{Name: table, Denied: t.denied.Load(), Lookups: t.resultsOf(wire.Lookup),
+			Updates: t.resultsOf(wire.Update), Deletes: t.resultsOf(wire.Delete), Sequences: t.resultsOf(wire.Sequence)}
 		if asked := t.asked.Load(); asked != 0 {
 			c.Asked = time.Unix(0, asked)
 		}
 		counts.Tables = append(counts.Tables, c)
 	}
-	slices.SortFunc(counts.Tables, func(a, b TableCounts) int { return cmp.Compare(a.Name, b.Name) })
+	slices.SortFunc(counts.Tables, func(a, b proxystats.TableCounts) int { return cmp.Compare(a.Name, b.Name) })
 	return counts
 }
 
-func (t *tableCounters) resultsOf(op wire.Op) Results {
+func (t *tableCounters) resultsOf(op wire.Op) proxystats.Results {
 	n := &t.results[op-wire.Lookup]
-	return Results{OK: n[wire.OK].Load(), NoKey: n[wire.NoKey].Load(), Retry: n[wire.Retry].Load(),
+	return proxystats.Results{OK: n[wire.OK].Load(), NoKey: n[wire.NoKey].Load(), Retry: n[wire.Retry].Load(),
 		Config: n[wire.Config].Load()}
 }

@@ -10,10 +10,11 @@ import (
 
 	"postraft/dict"
 	"postraft/proxy"
+	"postraft/proxy/proxystats"
 )
 
 // text shows counts without what depends on time.
-func text(c proxy.Counts) string {
+func text(c proxystats.Counts) string {
 	var b strings.Builder
 	for _, s := range c.Services {
 		fmt.Fprintf(&b, "%s open %d of %d, malformed %d, passed %d, not %d\n", s.Name, s.Open, s.Connections, s.Malformed,

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"postraft/proxy/internal/wire"
+	"postraft/proxy/proxystats"
 )
 
 // maxDenials limits the denials that a Server remembers, because clients choose the names of tables.
@@ -20,16 +21,6 @@ const maxDenials = 16
 
 // maxDenialGap is the pause after which a denial no longer counts as a repetition of the previous one.
 const maxDenialGap = time.Hour
-
-// A Denial says that a service has refused to open a table, which ends the Postfix process that needs it.
-type Denial struct {
-	Service  string // as in Service.Name
-	Instance string // as in Service.Instance
-	Table    string // without "proxy:"
-	Reason   string // names the table and the remedy, as the log does
-
-	First, Last time.Time
-}
 
 type denialKey struct {
 	service, instance, table string
@@ -42,7 +33,7 @@ func denialKeyOf(svc *Service, table string) denialKey {
 // denials has the tables that a service has denied, and has not served since.
 type denials struct {
 	mu    sync.Mutex
-	byKey map[denialKey]Denial // guarded by mu
+	byKey map[denialKey]proxystats.Denial // guarded by mu
 }
 
 // errApprovalOutdated ends a connection without a reply, so that the client repeats its request when main.cf has been read again.
@@ -95,7 +86,7 @@ func (d *denials) add(key denialKey, reason string) {
 	if now.Sub(d.byKey[key].Last) > maxDenialGap {
 		delete(d.byKey, key)
 	}
-	d.byKey[key] = Denial{
+	d.byKey[key] = proxystats.Denial{
 		Service:  key.service,
 		Instance: key.instance,
 		Table:    key.table,
@@ -116,8 +107,8 @@ func (d *denials) remove(key denialKey) {
 }
 
 // list returns the denials, oldest first.
-func (d *denials) list() []Denial {
+func (d *denials) list() []proxystats.Denial {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	return slices.SortedFunc(maps.Values(d.byKey), func(a, b Denial) int { return a.First.Compare(b.First) })
+	return slices.SortedFunc(maps.Values(d.byKey), func(a, b proxystats.Denial) int { return a.First.Compare(b.First) })
 }

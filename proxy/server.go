@@ -18,6 +18,7 @@ import (
 	"postraft/proxy/internal/eventloop"
 	"postraft/proxy/internal/failover"
 	"postraft/proxy/master"
+	"postraft/proxy/proxystats"
 )
 
 // Tables gives access to the raft tables. Table may be called from any goroutine at any time and must not block.
@@ -152,7 +153,7 @@ func New(cfg Config) *Server {
 		cursors:  newCursors(),
 		warnings: throttle.New(maxCauses),
 		counters: counters{services: map[string]*serviceCounters{}, instances: map[string]*atomic.Uint64{}},
-		denials:  denials{byKey: map[denialKey]Denial{}},
+		denials:  denials{byKey: map[denialKey]proxystats.Denial{}},
 		failover: failover.Site{Catalog: catalogFor(cfg), Lags: cfg.Lags, NoSharing: cfg.NoSharing},
 	}
 	if cfg.Misses != nil {

@@ -9,6 +9,8 @@ import (
 	"slices"
 	"syscall"
 	"time"
+
+	"postraft/cluster/clustererr"
 )
 
 // A request is a frame, and so is its answer. A frame is a byte, the size of the body (4 bytes, big-endian), and the body. The
@@ -33,7 +35,7 @@ var (
 	ErrUnknown = errors.New("outcome unknown")
 
 	// ErrRefused says that the request certainly had no effect, and that sending it again will not help.
-	ErrRefused = errors.New("refused")
+	ErrRefused = clustererr.ErrRefused
 )
 
 // outcomes are the ways in which a request ends. The order is part of the protocol.

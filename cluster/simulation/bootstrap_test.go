@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"postraft/cluster"
+	"postraft/cluster/clustererr"
 	"postraft/cluster/peer"
 )
 
@@ -138,7 +139,7 @@ func TestBootstrap_SameName(t *testing.T) {
 			w.t.Fatalf("%d nodes remain, or they have formed a cluster", len(remaining))
 		}
 		for _, refused := range w.inState(gone) {
-			if !errors.Is(refused.exit, cluster.ErrRefused) || !strings.Contains(refused.exit.Error(), "--name") {
+			if !errors.Is(refused.exit, clustererr.ErrRefused) || !strings.Contains(refused.exit.Error(), "--name") {
 				w.t.Errorf("the node at %s ended with: %v", refused.ip, refused.exit)
 			}
 			refused.name = "mail-" + refused.ip.String()

@@ -7,6 +7,7 @@ import (
 
 	"postraft/cluster"
 	"postraft/cluster/internal/freshness"
+	"postraft/cluster/nodestatus"
 )
 
 const (
@@ -35,7 +36,7 @@ type checker struct {
 
 // An observation is what was last seen of a server.
 type observation struct {
-	status       cluster.Status
+	status       nodestatus.Status
 	has          int       // how many of the oldest acknowledged writes its tables contain
 	couldLearnAt time.Time // since when a reachable node has had much newer tables; zero if none has
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"postraft/cluster"
+	"postraft/cluster/clustererr"
 	"postraft/cluster/internal/simnet"
 	"postraft/dict/base/testkit"
 )
@@ -53,7 +54,7 @@ func TestRemove_VanishedHost(t *testing.T) {
 		remove := func(ctx context.Context) error { return leader.node.Remove(ctx, vanished.name) }
 		w.crash(vanished)
 		w.destroy(vanished)
-		if err := w.command(time.Second, remove); !errors.Is(err, cluster.ErrRefused) {
+		if err := w.command(time.Second, remove); !errors.Is(err, clustererr.ErrRefused) {
 			w.t.Fatalf("within a second: %v", err)
 		}
 		if err := w.command(time.Minute, remove); err != nil {
@@ -136,7 +137,8 @@ func TestTransfer_UnhealthySuccessor(t *testing.T) {
 
 				transfer := func(ctx context.Context) error { return leader.node.TransferLeader(ctx, unhealthy.name) }
 				errs := w.commands(time.Minute, transfer, w.writeSteadily(leader))
-				if err := errs[0]; err == nil || errors.Is(err, cluster.ErrRefused) != c.refused || !strings.Contains(err.Error(), c.message) {
+				if err := errs[0]; err == nil || errors.Is(err, clustererr.ErrRefused) != c.refused ||
+					!strings.Contains(err.Error(), c.message) {
 					w.t.Errorf("transfer: %v", err)
 				}
 				if errs[1] != nil || w.leader() != leader {

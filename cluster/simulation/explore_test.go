@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"postraft/cluster"
+	"postraft/cluster/clustererr"
 	"postraft/cluster/trust"
 	"postraft/dict/base/testkit"
 )
@@ -135,7 +136,7 @@ func (e *explorer) restart(agents ...*agent) {
 	for _, a := range agents {
 		e.record("start %s at %s", a, a.ip)
 		err := e.open(a)
-		if errors.Is(err, cluster.ErrRefused) && a.mayEnd {
+		if errors.Is(err, clustererr.ErrRefused) && a.mayEnd {
 			e.destroy(a)
 		} else if err != nil {
 			e.t.Fatalf("%s does not start: %v", a, err)

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"postraft/cluster"
+	"postraft/cluster/clustererr"
 	"postraft/cluster/internal/simnet"
 	"postraft/dict"
 	"postraft/fsm"
@@ -98,7 +99,7 @@ func TestLevels_UnreachableOlderServer(t *testing.T) {
 
 		w.electWithout(older)
 		err := w.createNewestTable(w.leader())
-		if !errors.Is(err, cluster.ErrRefused) || !strings.Contains(err.Error(), older.name+" runs version 0.9") {
+		if !errors.Is(err, clustererr.ErrRefused) || !strings.Contains(err.Error(), older.name+" runs version 0.9") {
 			w.t.Errorf("got %v, want a refusal that names %s and its version", err, older)
 		}
 	})

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"postraft/cluster"
+	"postraft/cluster/clustererr"
 	"postraft/cluster/internal/simnet"
 	"postraft/dict"
 	"postraft/dict/base/testkit"
@@ -99,8 +99,8 @@ func TestMembership_NoLeader(t *testing.T) {
 				w.kill(leader, followers[1])
 				command := prepare(w, followers[0], followers[1])
 				w.run(5 * time.Second)
-				if err := w.command(3*time.Second, command.run); !errors.Is(err, cluster.ErrNoLeader) {
-					w.t.Fatalf("got %v, want %v", err, cluster.ErrNoLeader)
+				if err := w.command(3*time.Second, command.run); !errors.Is(err, clustererr.ErrNoLeader) {
+					w.t.Fatalf("got %v, want %v", err, clustererr.ErrNoLeader)
 				}
 			})
 		})

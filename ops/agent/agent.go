@@ -12,6 +12,7 @@ import (
 
 	"postraft/cluster"
 	"postraft/cluster/board"
+	"postraft/cluster/nodestatus"
 	"postraft/dict/budget"
 	"postraft/ops/agent/datadir"
 	"postraft/ops/agent/internal/address"
@@ -89,7 +90,7 @@ func newAgent(p *process) *agent {
 	}
 	a.keyring.Logger = p.log
 	a.postfix.PollInterval = p.options.WatchPoll
-	a.budget = memory.NewBudget(p.fixed.MaxMemory, func() cluster.TableMemory { return a.node.TableMemory() })
+	a.budget = memory.NewBudget(p.fixed.MaxMemory, func() nodestatus.TableMemory { return a.node.TableMemory() })
 	return a
 }
 

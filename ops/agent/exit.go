@@ -14,6 +14,8 @@ import (
 	"time"
 
 	"postraft/cluster"
+	"postraft/cluster/clustererr"
+	"postraft/cluster/nodestatus"
 	"postraft/fsm"
 	"postraft/ops/agent/config"
 	"postraft/ops/agent/owner"
@@ -36,9 +38,9 @@ func (a *agent) nodeExitError() error {
 		return err
 	case errors.Is(err, fsm.ErrUnreadable):
 		return config.Errorf("%v; this is postraft %s", err, a.options.Version).Advise("install the version that the other relays run")
-	case errors.Is(err, cluster.ErrRefused) && cluster.HasLeft(a.fixed.Node.DataDir):
+	case errors.Is(err, clustererr.ErrRefused) && cluster.HasLeft(a.fixed.Node.DataDir):
 		return a.leftError(api.Internal)
-	case errors.Is(err, cluster.ErrRefused):
+	case errors.Is(err, clustererr.ErrRefused):
 		return a.conflictError(err)
 	default:
 		return api.Errorf(api.Internal, "the node has stopped: %v", err).Advise("see the log for details")
@@ -159,7 +161,7 @@ func (a *agent) takePreviousExit() {
 
 // conflictWarnings reports the conflict that has stopped the previous agent, while this one has no leader. A container runtime restarts
 // an agent after any exit code, and each run then lasts a second or two. Without this warning, the status would blame the network.
-func conflictWarnings(previous lastexit.Record, status cluster.Status) []api.Warning {
+func conflictWarnings(previous lastexit.Record, status nodestatus.Status) []api.Warning {
 	isResolved := status.Leader != "" || status.Discarded != "" || time.Since(status.Started) > conflictWarningPeriod
 	if previous.Cause != lastexit.Conflict || isResolved {
 		return nil

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"postraft/cluster"
+	"postraft/cluster/nodestatus"
 	"postraft/ops/agent/config"
 	"postraft/ops/host/lastexit"
 )
@@ -36,14 +37,14 @@ func TestConflictWarnings(t *testing.T) {
 	now := time.Now()
 	for name, test := range map[string]struct {
 		cause  lastexit.Cause
-		status cluster.Status
+		status nodestatus.Status
 		want   int
 	}{
-		"just restarted": {cause: lastexit.Conflict, status: cluster.Status{Started: now}, want: 1},
-		"another error":  {cause: lastexit.Failed, status: cluster.Status{Started: now}},
-		"has a leader":   {cause: lastexit.Conflict, status: cluster.Status{Started: now, Leader: "mx1"}},
-		"was reset":      {cause: lastexit.Conflict, status: cluster.Status{Started: now, Discarded: "--reset"}},
-		"keeps running":  {cause: lastexit.Conflict, status: cluster.Status{Started: now.Add(-time.Hour)}},
+		"just restarted": {cause: lastexit.Conflict, status: nodestatus.Status{Started: now}, want: 1},
+		"another error":  {cause: lastexit.Failed, status: nodestatus.Status{Started: now}},
+		"has a leader":   {cause: lastexit.Conflict, status: nodestatus.Status{Started: now, Leader: "mx1"}},
+		"was reset":      {cause: lastexit.Conflict, status: nodestatus.Status{Started: now, Discarded: "--reset"}},
+		"keeps running":  {cause: lastexit.Conflict, status: nodestatus.Status{Started: now.Add(-time.Hour)}},
 	} {
 		if got := conflictWarnings(lastexit.Record{Cause: test.cause}, test.status); len(got) != test.want {
 			t.Errorf("%s: %v", name, got)

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"postraft/cluster"
+	"postraft/cluster/clustererr"
 	"postraft/cluster/store"
 	"postraft/cluster/trust"
 	"postraft/dict/base/wait"
@@ -124,7 +125,7 @@ func (a *agent) explainOpenError(err error) error {
 	case errors.Is(err, syscall.EADDRINUSE):
 		return config.Errorf("%v", err).
 			Advise("check with postraft status whether another agent is running, or choose other ports with --bind and --gossip")
-	case errors.Is(err, cluster.ErrRefused) && cluster.HasLeft(a.fixed.Node.DataDir):
+	case errors.Is(err, clustererr.ErrRefused) && cluster.HasLeft(a.fixed.Node.DataDir):
 		return a.leftError(api.Config)
 	default:
 		return owner.DirectoryError(a.fixed.Node.DataDir, err)

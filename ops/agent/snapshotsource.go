@@ -6,7 +6,7 @@ import (
 	"context"
 	"io"
 
-	"postraft/cluster"
+	"postraft/cluster/nodestatus"
 	"postraft/fsm"
 	"postraft/ops/service"
 	"postraft/ops/tables"
@@ -18,7 +18,7 @@ type snapshotSource struct {
 	service *service.Service
 }
 
-func (s snapshotSource) Status() cluster.Status {
+func (s snapshotSource) Status() nodestatus.Status {
 	return s.node.Status()
 }
 

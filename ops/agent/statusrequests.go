@@ -11,7 +11,7 @@ import (
 
 	"postraft/ops/api"
 	"postraft/ops/relays/mta"
-	"postraft/proxy"
+	"postraft/proxy/proxystats"
 )
 
 // A daemon that is denied a table exits. master(8) restarts it after service_throttle_time, by default a minute, and it asks again. So
@@ -29,14 +29,14 @@ func (a *agent) addProxymap(status *api.Status) {
 	var notes []string
 	recent.Denials, notes = separateTypos(recent.Denials, mayNeedTable)
 	status.Notes = append(status.Notes, notes...)
-	status.AddProxymap(a.node, recent)
+	status.AddProxymap(a.node.FSM(), recent)
 	status.Proxymap = counts
 }
 
 // requestsSince returns a copy of some statistics without the tables that were last requested before a time.
-func requestsSince(counts proxy.Counts, start time.Time) proxy.Counts {
-	isOldDenial := func(denial proxy.Denial) bool { return denial.Last.Before(start) }
-	isOldTable := func(table proxy.TableCounts) bool { return table.Asked.Before(start) }
+func requestsSince(counts proxystats.Counts, start time.Time) proxystats.Counts {
+	isOldDenial := func(denial proxystats.Denial) bool { return denial.Last.Before(start) }
+	isOldTable := func(table proxystats.TableCounts) bool { return table.Asked.Before(start) }
 	counts.Denials = slices.DeleteFunc(slices.Clone(counts.Denials), isOldDenial)
 	counts.Services = slices.Clone(counts.Services)
 	for i, service := range counts.Services {
@@ -46,7 +46,8 @@ func requestsSince(counts proxy.Counts, start time.Time) proxy.Counts {
 }
 
 // separateTypos returns the denials that may defer mail, and a note for each other recent one.
-func separateTypos(denials []proxy.Denial, mayNeedTable func(configDir, table string) bool) (serious []proxy.Denial, notes []string) {
+func separateTypos(denials []proxystats.Denial,
+	mayNeedTable func(configDir, table string) bool) (serious []proxystats.Denial, notes []string) {
 	for _, denial := range denials {
 		hasRecurred := denial.Last.Sub(denial.First) >= minRecurrence
 		switch {

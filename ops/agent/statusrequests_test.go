@@ -6,17 +6,17 @@ import (
 	"testing"
 	"time"
 
-	"postraft/proxy"
+	"postraft/proxy/proxystats"
 )
 
 // TestRequestsSince ensures that an edit hides only the requests that were before it, and leaves the statistics alone.
 func TestRequestsSince(t *testing.T) {
 	second := time.Unix(1_000_000, 0)
 	edit := second.Add(500 * time.Millisecond)
-	counts := proxy.Counts{
-		Denials: []proxy.Denial{{Reason: "before", Last: second}, {Reason: "after", Last: edit.Add(time.Millisecond)}},
-		Services: []proxy.ServiceCounts{{
-			Tables: []proxy.TableCounts{{Name: "before", Asked: second}, {Name: "after", Asked: edit.Add(time.Millisecond)}},
+	counts := proxystats.Counts{
+		Denials: []proxystats.Denial{{Reason: "before", Last: second}, {Reason: "after", Last: edit.Add(time.Millisecond)}},
+		Services: []proxystats.ServiceCounts{{
+			Tables: []proxystats.TableCounts{{Name: "before", Asked: second}, {Name: "after", Asked: edit.Add(time.Millisecond)}},
 		}},
 	}
 	got := requestsSince(counts, edit)
@@ -33,7 +33,7 @@ func TestRequestsSince(t *testing.T) {
 func TestSeparateTypos(t *testing.T) {
 	now := time.Now()
 	yesterday := now.Add(-24 * time.Hour)
-	denials := []proxy.Denial{
+	denials := []proxystats.Denial{
 		{Table: "raft:typo", First: now, Last: now},
 		{Table: "raft:typed-twice", First: now.Add(-3 * time.Second), Last: now},
 		{Table: "raft:old-typo", First: yesterday, Last: yesterday},

@@ -5,12 +5,10 @@ import (
 	"io"
 	"iter"
 	"slices"
-	"time"
 
 	"postraft/dict"
 	"postraft/dict/budget"
 	"postraft/fsm"
-	"postraft/ops/tables"
 )
 
 // Notes and expiries travel in entry streams, as written by fsm.WriteChanges. The old value, which a listing and an upload have no
@@ -90,21 +88,4 @@ type EntryDetails struct {
 
 	// Expires makes the value temporary; see dict.ParseExpiry. The agent that takes the request resolves it.
 	Expires string `json:"expires,omitempty"`
-}
-
-// Parse validates the fields, and returns them for the write path.
-func (d EntryDetails) Parse(now time.Time) (tables.Details, error) {
-	var details tables.Details
-	if d.Note != nil {
-		details.Note = new(dict.CleanNote(*d.Note))
-	}
-	if d.Expires == "" {
-		return details, nil
-	}
-	var err error
-	details.Expires, err = dict.ParseExpiry(d.Expires, now)
-	if err != nil {
-		return tables.Details{}, Errorf(Usage, "%v", err)
-	}
-	return details, nil
 }

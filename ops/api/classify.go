@@ -8,7 +8,7 @@ import (
 	"os"
 
 	"postraft/dict"
-	"postraft/ops/tables"
+	"postraft/ops/tables/opresult"
 )
 
 // Classify returns a non-nil err as an *Error. If err is or wraps an *Error, Classify returns that
@@ -54,9 +54,9 @@ func InvalidText(err error) *Error {
 	return ReasonInvalidText.Errorf("%v", err)
 }
 
-// subjectOf returns the fields of the tables.Refusal that err wraps, if it wraps one.
+// subjectOf returns the fields of the opresult.Refusal that err wraps, if it wraps one.
 func subjectOf(err error) Subject {
-	refusal, ok := errors.AsType[*tables.Refusal](err)
+	refusal, ok := errors.AsType[*opresult.Refusal](err)
 	if !ok {
 		return Subject{}
 	}

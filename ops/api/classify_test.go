@@ -8,10 +8,10 @@ import (
 	"strings"
 	"testing"
 
-	"postraft/cluster"
+	"postraft/cluster/clustererr"
 	"postraft/dict"
 	"postraft/fsm"
-	"postraft/ops/tables"
+	"postraft/ops/tables/opresult"
 )
 
 // TestClassify ensures that every error has its kind, and keeps its text.
@@ -22,7 +22,7 @@ func TestClassify(t *testing.T) {
 	}{
 		{dict.ErrRetry, Retry}, {dict.ErrUnknownOutcome, UnknownOutcome}, {dict.ErrNoTable, NoTable}, {dict.ErrReadOnly, Config},
 		{dict.ErrBadSource, BadData}, {context.DeadlineExceeded, Retry}, {errors.New("boom"), Internal},
-		{cluster.ErrRefused, Refused}, {fsm.ErrExists, Exists}, {fsm.ErrTooMuch, BadData}, {tables.ErrForgotten, NotFound},
+		{clustererr.ErrRefused, Refused}, {fsm.ErrExists, Exists}, {fsm.ErrTooMuch, BadData}, {opresult.ErrForgotten, NotFound},
 		{&os.PathError{Op: "open", Path: "x", Err: os.ErrPermission}, Denied},
 		{&os.PathError{Op: "open", Path: "x", Err: os.ErrNotExist}, BadData},
 		{Errorf(Denied, "no").Advise("do this"), Denied},

@@ -5,7 +5,7 @@ import (
 	"fmt"
 
 	"postraft/dict"
-	"postraft/ops/tables"
+	"postraft/ops/tables/opresult"
 )
 
 // A Subject identifies what an error is about. The Reason says which fields are set.
@@ -38,7 +38,7 @@ type Error struct {
 	*Review
 
 	// Drift is nil unless an apply is refused for reverting the changes of others. It quotes entries too.
-	*tables.Drift
+	*opresult.Drift
 
 	Reason  Reason  `json:"-"`
 	Subject Subject `json:"-"`

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"postraft/cluster"
+	"postraft/cluster/nodestatus"
 	"postraft/cluster/trust"
 	"postraft/dict"
 )
@@ -24,7 +24,7 @@ const (
 
 // nodeWarnings derives the warnings about a node and its cluster from the node's status, with the
 // most urgent first.
-func nodeWarnings(status cluster.Status) []Warning {
+func nodeWarnings(status nodestatus.Status) []Warning {
 	warnings := membershipWarnings(status)
 	if status.Disk != nil {
 		warnings = append(warnings, newWarning(WarnDisk, "%v", status.Disk))
@@ -43,7 +43,7 @@ func nodeWarnings(status cluster.Status) []Warning {
 	return warnings
 }
 
-func conditionWarning(kind WarningKind, condition cluster.Condition) Warning {
+func conditionWarning(kind WarningKind, condition nodestatus.Condition) Warning {
 	warning := Warning{Kind: kind, Text: condition.Text, Advice: condition.Advice, Impact: ImpactNone}
 	if condition.MayAffectMail {
 		warning.Impact = ImpactUnknown
@@ -58,8 +58,8 @@ func conditionWarning(kind WarningKind, condition cluster.Condition) Warning {
 }
 
 // membershipWarnings reports a node that has no cluster or no leader.
-func membershipWarnings(status cluster.Status) []Warning {
-	isOneOfTwoVoters := len(status.Voters) == 2 && status.Role == cluster.RoleVoter
+func membershipWarnings(status nodestatus.Status) []Warning {
+	isOneOfTwoVoters := len(status.Voters) == 2 && status.Role == nodestatus.RoleVoter
 	switch {
 	case status.Refusal != nil && (status.Refusal.LockedOut || status.Leader == ""):
 		// The advice for a missing leader would split the cluster.
@@ -79,7 +79,7 @@ func membershipWarnings(status cluster.Status) []Warning {
 }
 
 // noClusterWarning reports a new node, with what it is waiting for if that is known.
-func noClusterWarning(waiting cluster.Condition) Warning {
+func noClusterWarning(waiting nodestatus.Condition) Warning {
 	warning := newWarning(WarnNoCluster, "this node has not joined a cluster yet")
 	if waiting.Text != "" {
 		warning.Text += "; " + waiting.Text
@@ -89,7 +89,7 @@ func noClusterWarning(waiting cluster.Condition) Warning {
 }
 
 // refusalWarning reports the members with which this node cannot authenticate.
-func refusalWarning(refusal cluster.Refusal) Warning {
+func refusalWarning(refusal nodestatus.Refusal) Warning {
 	effect := "there is no leader, and writes fail"
 	if refusal.LockedOut {
 		effect = "this node gets no changes, and defers mail that could bounce"
@@ -102,7 +102,7 @@ func refusalWarning(refusal cluster.Refusal) Warning {
 
 // discardWarnings reports that the node has discarded its tables by itself. That lasts for a day, and for as long as a file with those
 // tables awaits the operator.
-func discardWarnings(status cluster.Status) []Warning {
+func discardWarnings(status nodestatus.Status) []Warning {
 	var facts []string
 	discardedByItself := status.Discarded != "" && !strings.HasPrefix(status.Discarded, ResetMarkPrefix)
 	if discardedByItself && time.Since(status.Started) < discardWarningPeriod {
@@ -122,7 +122,7 @@ func discardWarnings(status cluster.Status) []Warning {
 	return []Warning{{Kind: WarnDiscarded, Text: strings.Join(facts, "; "), Advice: advice, Impact: ImpactUnknown}}
 }
 
-func memberWarnings(status cluster.Status) []Warning {
+func memberWarnings(status nodestatus.Status) []Warning {
 	var warnings []Warning
 	for _, id := range slices.Sorted(maps.Keys(status.Faults)) {
 		if id == status.ID && status.Disk != nil {
@@ -145,7 +145,7 @@ func memberWarnings(status cluster.Status) []Warning {
 }
 
 // voterWarnings reports the main reason why the cluster tolerates fewer failures than it could.
-func voterWarnings(status cluster.Status) []Warning {
+func voterWarnings(status nodestatus.Status) []Warning {
 	down := downVoters(status)
 	voters := len(status.Voters)
 	up := voters - len(down)
@@ -170,7 +170,7 @@ func voterWarnings(status cluster.Status) []Warning {
 
 // downVoters names the voters that are unreachable. It uses the ID of a voter whose name is not unique,
 // as "postraft remove" requires.
-func downVoters(status cluster.Status) []string {
+func downVoters(status nodestatus.Status) []string {
 	members := map[string]int{}
 	for _, name := range slices.Concat(status.Alive, status.Failed) {
 		members[name]++

@@ -7,13 +7,13 @@ import (
 	"testing"
 	"time"
 
-	"postraft/cluster"
+	"postraft/cluster/nodestatus"
 	"postraft/dict"
 )
 
 // TestNodeWarnings ensures that each fault in the status of a node is told once, and that nothing else is.
 func TestNodeWarnings(t *testing.T) {
-	type status = cluster.Status
+	type status = nodestatus.Status
 	addVoters := func(s *status, names ...string) {
 		for _, name := range names {
 			s.Voters = append(s.Voters, name)
@@ -27,8 +27,8 @@ func TestNodeWarnings(t *testing.T) {
 		}
 	}
 	now := time.Now()
-	refusal := &cluster.Refusal{By: []string{"b"}}
-	lockout := &cluster.Refusal{By: []string{"b", "c"}, LockedOut: true}
+	refusal := &nodestatus.Refusal{By: []string{"b"}}
+	lockout := &nodestatus.Refusal{By: []string{"b", "c"}, LockedOut: true}
 	for i, c := range []struct {
 		edit func(*status)
 		want string // a regular expression for all warnings
@@ -39,7 +39,7 @@ func TestNodeWarnings(t *testing.T) {
 		{func(s *status) { s.Leader, s.Refusal = "", lockout }, "the secret .* of b, c, so .* defers mail .* keyring list.*"},
 		{func(s *status) { s.Refusal = refusal }, ""},
 		{func(s *status) { s.Leader = ""; fail(s, "b") }, "no leader: .*\nunreachable members: b"},
-		{func(s *status) { *s = status{Waiting: cluster.Condition{Text: "why", Advice: "how"}} }, ".* not joined a cluster yet; why; how"},
+		{func(s *status) { *s = status{Waiting: nodestatus.Condition{Text: "why", Advice: "how"}} }, ".* not joined a cluster yet; why; how"},
 		{func(s *status) { *s = status{} }, ".* not joined a cluster yet; .* the same secret"},
 		{func(s *status) { *s = status{Rejoins: true} }, ".* discarded its data and is waiting .*"},
 		{func(s *status) { s.Discarded, s.Started = "tables differ", now }, ".* from the cluster again: tables differ; check whether .*"},

@@ -5,7 +5,7 @@ package api
 
 import (
 	"postraft/dict/tablefile"
-	"postraft/ops/tables"
+	"postraft/ops/tables/opresult"
 )
 
 // CSVMediaType is the media type of a table as CSV.
@@ -28,7 +28,7 @@ func ReadingOf(file tablefile.File) Reading {
 
 // An ImportReply is the result of importing a file.
 type ImportReply struct {
-	tables.ImportResult
+	opresult.ImportResult
 	Reading
 	Review
 }

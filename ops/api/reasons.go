@@ -15,11 +15,11 @@ import (
 	"net/url"
 	"strings"
 
-	"postraft/cluster"
+	"postraft/cluster/clustererr"
 	"postraft/dict"
 	"postraft/dict/budget"
 	"postraft/fsm"
-	"postraft/ops/tables"
+	"postraft/ops/tables/opresult"
 )
 
 // A Reason identifies a specific failure within a Kind. Front ends choose their advice by it.
@@ -121,13 +121,13 @@ const (
 )
 
 // reasonSpecs has a row for each reason. Classify takes the first row whose sentinel matches, so a sentinel must precede every sentinel
-// that it wraps: tables.ErrUndoCreate comes before cluster.ErrRefused. If a reason has several sentinels, its first row has the advice.
+// that it wraps: opresult.ErrUndoCreate comes before clustererr.ErrRefused. If a reason has several sentinels, its first row has the advice.
 var reasonSpecs = []reasonSpec{
 	// The refusals of package tables.
 	{
 		reason:   ReasonRemovalLimit,
 		kind:     BadData,
-		sentinel: tables.ErrRemovalLimit,
+		sentinel: opresult.ErrRemovalLimit,
 		outcome:  nothingChanged,
 		advice: func(s Subject) string {
 			return "--dry-run shows what would be deleted; if that is intended, use --force, or raise the limit: " + RaiseRemovalLimit(s)
@@ -136,7 +136,7 @@ var reasonSpecs = []reasonSpec{
 	{
 		reason:        ReasonEmptyAlias,
 		kind:          BadData,
-		sentinel:      tables.ErrEmptyAlias,
+		sentinel:      opresult.ErrEmptyAlias,
 		outcome:       nothingChanged,
 		advice:        always("add another recipient, or delete such aliases with --force"),
 		consoleAdvice: "Enter a replacement address, or confirm that those aliases will be deleted.",
@@ -144,14 +144,14 @@ var reasonSpecs = []reasonSpec{
 	{
 		reason:   ReasonEmptyEntries,
 		kind:     BadData,
-		sentinel: tables.ErrEmptyEntries,
+		sentinel: opresult.ErrEmptyEntries,
 		outcome:  nothingChanged,
 		advice:   always("correct them, or import with --force"),
 	},
 	{
 		reason:   ReasonEmptyText,
 		kind:     BadData,
-		sentinel: tables.ErrNothing,
+		sentinel: opresult.ErrNothing,
 		advice: func(s Subject) string {
 			return fmt.Sprintf("the command that wrote it may have failed; to create an empty table, run: "+
 				"postraft table create %s --type %s", s.Table, s.Type)
@@ -160,14 +160,14 @@ var reasonSpecs = []reasonSpec{
 	{
 		reason:        ReasonUpgradeNeeded,
 		kind:          Refused,
-		sentinel:      tables.ErrUpgradeNeeded,
+		sentinel:      opresult.ErrUpgradeNeeded,
 		advice:        always("postraft members shows the version of each relay"),
 		consoleAdvice: AskAdministrator,
 	},
 	{
 		reason:   ReasonUndoCreate,
 		kind:     Refused,
-		sentinel: tables.ErrUndoCreate,
+		sentinel: opresult.ErrUndoCreate,
 		advice: func(s Subject) string {
 			return "if Postfix does not need it, run: postraft table drop " + s.Table
 		},
@@ -176,14 +176,14 @@ var reasonSpecs = []reasonSpec{
 	{
 		reason:        ReasonUndoRename,
 		kind:          Refused,
-		sentinel:      tables.ErrUndoRename,
+		sentinel:      opresult.ErrUndoRename,
 		advice:        always("see: postraft table rename"),
 		consoleAdvice: "Only your mail administrator can rename a table.",
 	},
 	{
 		reason:   ReasonUndoRestore,
 		kind:     Refused,
-		sentinel: tables.ErrUndoRestore,
+		sentinel: opresult.ErrUndoRestore,
 		advice: func(s Subject) string {
 			return fmt.Sprintf("for each table, run: postraft table restore NAME --at-version %d", s.Index-1)
 		},
@@ -192,7 +192,7 @@ var reasonSpecs = []reasonSpec{
 	{
 		reason:   ReasonNewestEvicted,
 		kind:     NotFound,
-		sentinel: tables.ErrNewestEvicted,
+		sentinel: opresult.ErrNewestEvicted,
 		advice: func(s Subject) string {
 			return fmt.Sprintf("to undo the newest change in the history, add --index %d", s.Index)
 		},
@@ -201,31 +201,31 @@ var reasonSpecs = []reasonSpec{
 	{
 		reason:   ReasonResultEvicted,
 		kind:     NotFound,
-		sentinel: tables.ErrResultEvicted,
+		sentinel: opresult.ErrResultEvicted,
 		advice: func(s Subject) string {
 			return fmt.Sprintf("to undo it together with all later changes, run: postraft table restore %s --at-version %d",
 				s.Table, s.Index)
 		},
 		consoleAdvice: recentHistoryOnly,
 	},
-	{kind: Denied, sentinel: tables.ErrOtherDomain},
+	{kind: Denied, sentinel: opresult.ErrOtherDomain},
 	{
 		reason:   ReasonModified,
 		kind:     Changed,
-		sentinel: tables.ErrChanged,
+		sentinel: opresult.ErrChanged,
 		advice:   always("read it again and retry"),
 	},
 	{
 		reason:        ReasonHistoryTooShort,
 		kind:          NotFound,
-		sentinel:      tables.ErrForgotten,
+		sentinel:      opresult.ErrForgotten,
 		advice:        always("list the versions that can be restored with: postraft history TABLE --json"),
 		consoleAdvice: recentHistoryOnly,
 	},
 	{
 		reason:   ReasonNoSuchChange,
 		kind:     NotFound,
-		sentinel: tables.ErrNoChange,
+		sentinel: opresult.ErrNoChange,
 		advice: func(s Subject) string {
 			return fmt.Sprintf("see: postraft history %s KEY", s.Table)
 		},
@@ -235,11 +235,11 @@ var reasonSpecs = []reasonSpec{
 	{
 		reason:   ReasonUnknownMember,
 		kind:     NotFound,
-		sentinel: cluster.ErrNoMember,
+		sentinel: clustererr.ErrNoMember,
 		advice:   always("list the members with: postraft members"),
 		summary:  Summary{Cause: "the cluster has no member with that name"},
 	},
-	{kind: Refused, sentinel: cluster.ErrRefused},
+	{kind: Refused, sentinel: clustererr.ErrRefused},
 	{reason: ReasonRemovalLimit, kind: BadData, sentinel: fsm.ErrTooMuch},
 	{kind: Exists, sentinel: fsm.ErrExists},
 	{

@@ -2,7 +2,7 @@ package api
 
 // This file has the reply to the restore of a snapshot. It lists the tokens separately, because a restore can revive a revoked one.
 
-import "postraft/ops/tables"
+import "postraft/ops/tables/opresult"
 
 // A RestoreReport describes what restoring a snapshot has changed, or would change.
 type RestoreReport struct {
@@ -11,7 +11,7 @@ type RestoreReport struct {
 	Tables []string `json:"tables"` // the tables that are taken from the snapshot
 
 	// Changes also includes the tables that are dropped.
-	Changes []tables.RestoredTable `json:"changes"`
+	Changes []opresult.RestoredTable `json:"changes"`
 
 	// Tokens lists the tokens that change.
 	Tokens []RestoredToken `json:"tokens,omitempty"`

@@ -4,14 +4,13 @@ import (
 	"fmt"
 	"time"
 
-	"postraft/cluster"
-	"postraft/ops/tables"
-	"postraft/proxy"
+	"postraft/cluster/nodestatus"
+	"postraft/proxy/proxystats"
 )
 
 // Status is what an agent reports about itself and its node.
 type Status struct {
-	cluster.Status
+	nodestatus.Status
 	LastContactMS int64         `json:"last_contact_ms"` // Staleness in milliseconds
 	Aliases       []Alias       `json:"aliases"`
 	Mirrors       []MirrorState `json:"mirrors"`
@@ -54,17 +53,29 @@ type Status struct {
 	TablesIndex        uint64  `json:"tables_index"`
 
 	// The remaining fields are available only inside the agent, for metrics and the console.
-	TypedWarnings []Warning     `json:"-"` // what Warnings was rendered from; see AddWarning
-	ServesStale   bool          `json:"-"` // the node is not Ready, but Postfix still gets answers
-	Proxymap      proxy.Counts  `json:"-"`
-	Missing       []string      `json:"-"` // tables that Postfix looks up but that do not exist
-	Sources       []SourceState `json:"-"` // nil unless this node is the leader
+	TypedWarnings []Warning         `json:"-"` // what Warnings was rendered from; see AddWarning
+	ServesStale   bool              `json:"-"` // the node is not Ready, but Postfix still gets answers
+	Proxymap      proxystats.Counts `json:"-"`
+	Missing       []string          `json:"-"` // tables that Postfix looks up but that do not exist
+	Sources       []SourceState     `json:"-"` // nil unless this node is the leader
+}
+
+// A StatusSource is a node with its tables. tables.Node implements it.
+type StatusSource interface {
+	// ClusterStatus returns the status without the warnings about the tables.
+	ClusterStatus() nodestatus.Status
+
+	// TableConditions returns what is wrong with the tables of a node with the given status.
+	TableConditions(status nodestatus.Status) []nodestatus.Condition
+
+	// Earliest returns the earliest version of a table that can be restored.
+	Earliest(table string) uint64
 }
 
 // NewStatus returns the status of a node. The agent fills in the fields that describe its other
 // components.
-func NewStatus(n tables.Node) Status {
-	node := n.Node.Status()
+func NewStatus(n StatusSource) Status {
+	node := n.ClusterStatus()
 	status := Status{
 		Status:             node,
 		LastContactMS:      node.Staleness.Milliseconds(),

@@ -8,10 +8,10 @@ import (
 	"errors"
 	"io/fs"
 
-	"postraft/cluster"
+	"postraft/cluster/clustererr"
 	"postraft/dict"
 	"postraft/fsm"
-	"postraft/ops/tables"
+	"postraft/ops/tables/opresult"
 )
 
 // A Summary has the parts from which a front end builds one sentence and one hint. Neither says whether a change was saved, because
@@ -47,9 +47,9 @@ func summaryOf(err error) Summary {
 		return Summary{Cause: "there is no file or directory " + pathErr.Path}
 	case isAboutFile && errors.Is(err, fs.ErrPermission):
 		return Summary{Cause: "this user may not access " + pathErr.Path}
-	case errors.Is(err, cluster.ErrNoLeader):
+	case errors.Is(err, clustererr.ErrNoLeader):
 		return Summary{Cause: "no leader has answered in time"}
-	case errors.Is(err, tables.ErrContended):
+	case errors.Is(err, opresult.ErrContended):
 		return Summary{Cause: "others kept changing the same entries", Hint: "try again"}
 	case errors.Is(err, fsm.ErrNewerSnapshot):
 		return Summary{Cause: "the snapshot is from a newer version of postraft", Hint: "upgrade postraft first"}

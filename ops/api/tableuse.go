@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"postraft/dict"
-	"postraft/ops/tables"
-	"postraft/proxy"
+	"postraft/fsm"
+	"postraft/proxy/proxystats"
 )
 
 const (
@@ -33,7 +33,7 @@ type TableUse struct {
 }
 
 // LocalTableUses returns the uses of a table that the proxymap server of a node has counted.
-func LocalTableUses(node, table string, counts proxy.Counts) []TableUse {
+func LocalTableUses(node, table string, counts proxystats.Counts) []TableUse {
 	uses := []TableUse{}
 	for _, service := range counts.Services {
 		for _, counted := range service.Tables {
@@ -53,7 +53,7 @@ func LocalTableUses(node, table string, counts proxy.Counts) []TableUse {
 
 // AddProxymap adds the statistics of the proxymap server to the status, and a warning for each
 // table that Postfix has recently requested but that is denied or does not exist.
-func (s *Status) AddProxymap(n tables.Node, counts proxy.Counts) {
+func (s *Status) AddProxymap(machine *fsm.FSM, counts proxystats.Counts) {
 	s.Proxymap = counts
 	for _, denial := range counts.Denials {
 		if time.Since(denial.Last) <= tableWarningPeriod {
@@ -63,16 +63,16 @@ func (s *Status) AddProxymap(n tables.Node, counts proxy.Counts) {
 	lastUse := lastUseByTable(counts)
 	for _, name := range slices.Sorted(maps.Keys(lastUse)) {
 		isRecent := time.Since(lastUse[name]) <= tableWarningPeriod
-		if isRecent && !wasDroppedAfter(n, name, lastUse[name]) {
-			s.addIfMissing(n, name, lastUse[name])
+		if isRecent && !wasDroppedAfter(machine, name, lastUse[name]) {
+			s.addIfMissing(machine, name, lastUse[name])
 		}
 	}
 }
 
 // wasDroppedAfter reports whether a table was dropped or renamed after a request for it. That request has not failed, and Postfix may no
 // longer need the table.
-func wasDroppedAfter(n tables.Node, name string, requested time.Time) bool {
-	records, _ := n.FSM().History().Records(n.FSM().State(), name)
+func wasDroppedAfter(machine *fsm.FSM, name string, requested time.Time) bool {
+	records, _ := machine.History().Records(machine.State(), name)
 	if len(records) == 0 {
 		return false
 	}
@@ -81,24 +81,24 @@ func wasDroppedAfter(n tables.Node, name string, requested time.Time) bool {
 }
 
 // AddNeededTable adds a warning if a table that the configuration of Postfix names does not exist. Postfix may not have requested it yet.
-func (s *Status) AddNeededTable(n tables.Node, name string) {
-	s.addIfMissing(n, name, time.Time{})
+func (s *Status) AddNeededTable(machine *fsm.FSM, name string) {
+	s.addIfMissing(machine, name, time.Time{})
 }
 
 // addIfMissing reports a table that does not exist, but only once. lastUse is zero if Postfix has not requested it recently.
-func (s *Status) addIfMissing(n tables.Node, name string, lastUse time.Time) {
+func (s *Status) addIfMissing(machine *fsm.FSM, name string, lastUse time.Time) {
 	if !s.Ready {
 		// A node that is catching up may not know about a new table yet.
 		return
 	}
-	if _, exists := n.FSM().State().Table(name); exists || slices.Contains(s.Missing, name) {
+	if _, exists := machine.State().Table(name); exists || slices.Contains(s.Missing, name) {
 		return
 	}
 	s.Missing = append(s.Missing, name)
-	s.AddWarning(missingTableWarning(n, name, lastUse))
+	s.AddWarning(missingTableWarning(machine, name, lastUse))
 }
 
-func deniedTableWarning(denial proxy.Denial) Warning {
+func deniedTableWarning(denial proxystats.Denial) Warning {
 	service := denial.Service
 	if denial.Instance != "" {
 		service += " of " + denial.Instance
@@ -112,7 +112,7 @@ func deniedTableWarning(denial proxy.Denial) Warning {
 }
 
 // lastUseByTable returns the time of the last request for each table, over all services.
-func lastUseByTable(counts proxy.Counts) map[string]time.Time {
+func lastUseByTable(counts proxystats.Counts) map[string]time.Time {
 	lastUse := map[string]time.Time{}
 	for _, service := range counts.Services {
 		for _, table := range service.Tables {
@@ -126,15 +126,15 @@ func lastUseByTable(counts proxy.Counts) map[string]time.Time {
 
 // missingTableWarning returns the warning about a missing table, with what the history knows about
 // its fate.
-func missingTableWarning(n tables.Node, name string, lastUse time.Time) Warning {
+func missingTableWarning(machine *fsm.FSM, name string, lastUse time.Time) Warning {
 	warning := newWarning(WarnMissingTable, "Postfix looks up table %s, which does not exist, so mail is deferred", name)
 	if !lastUse.IsZero() {
 		warning.Text += " (last lookup at " + lastUse.Format(time.TimeOnly) + ")"
 	}
 	warning.Table = name
 
-	state := n.FSM().State()
-	history := n.FSM().History()
+	state := machine.State()
+	history := machine.History()
 	warning.RenamedTo = history.RenamedTo(state, name)
 	versions, _ := history.Versions(state, name)
 	if len(versions) > 0 {

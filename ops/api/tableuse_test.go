@@ -8,7 +8,7 @@ import (
 
 	"postraft/fsm"
 	"postraft/ops/opstest"
-	"postraft/proxy"
+	"postraft/proxy/proxystats"
 )
 
 // TestStatus_Missing ensures that the warning about a missing table has the last request to any service, and ends an hour after
@@ -16,14 +16,14 @@ import (
 func TestStatus_Missing(t *testing.T) {
 	t.Parallel()
 	n := opstest.NewNode(t, nil)
-	ago := func(table string, ago time.Duration) proxy.TableCounts {
-		return proxy.TableCounts{Name: table, Asked: time.Now().Add(-ago)}
+	ago := func(table string, ago time.Duration) proxystats.TableCounts {
+		return proxystats.TableCounts{Name: table, Asked: time.Now().Add(-ago)}
 	}
 	last := ago("new", 0)
 	s := NewStatus(n)
-	s.AddProxymap(n, proxy.Counts{Services: []proxy.ServiceCounts{
-		{Name: "proxymap", Tables: []proxy.TableCounts{ago("", 0), ago("old", 2*time.Hour), {Name: "never"}, last}},
-		{Name: "proxywrite", Tables: []proxy.TableCounts{ago("new", 50*time.Minute)}},
+	s.AddProxymap(n.FSM(), proxystats.Counts{Services: []proxystats.ServiceCounts{
+		{Name: "proxymap", Tables: []proxystats.TableCounts{ago("", 0), ago("old", 2*time.Hour), {Name: "never"}, last}},
+		{Name: "proxywrite", Tables: []proxystats.TableCounts{ago("new", 50*time.Minute)}},
 	}})
 	text := strings.Join(s.Warnings, "\n")
 	if !slices.Equal(s.Missing, []string{"new"}) || strings.Count(text, "Postfix looks up") != 1 ||
@@ -43,7 +43,7 @@ func TestStatus_DroppedTable(t *testing.T) {
 	}
 
 	s := NewStatus(n)
-	s.AddProxymap(n, proxy.Counts{Services: []proxy.ServiceCounts{{Name: "proxymap", Tables: []proxy.TableCounts{
+	s.AddProxymap(n.FSM(), proxystats.Counts{Services: []proxystats.ServiceCounts{{Name: "proxymap", Tables: []proxystats.TableCounts{
 		{Name: "unused", Asked: time.Now().Add(-30 * time.Minute)},
 		{Name: "needed", Asked: time.Now()},
 	}}}})

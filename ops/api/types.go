@@ -1,12 +1,10 @@
 package api
 
 import (
-	"context"
-	"iter"
 	"time"
 
 	"postraft/fsm"
-	"postraft/ops/tables"
+	"postraft/ops/tables/opresult"
 )
 
 // A Token lets a person or a script on another host use the API and the console. Tokens are stored
@@ -94,29 +92,18 @@ type BatchReply struct {
 
 // A WatchLine is one line of the reply to a watch. Exactly one field is set.
 type WatchLine struct {
-	Event *tables.Event `json:"event,omitempty"`
-	At    uint64        `json:"at,omitempty"`    // all changes up to this index have been sent
-	Error *Error        `json:"error,omitempty"` // why the watch ends
+	Event *fsm.Record `json:"event,omitempty"`
+	At    uint64      `json:"at,omitempty"`    // all changes up to this index have been sent
+	Error *Error      `json:"error,omitempty"` // why the watch ends
 }
 
 // A SyncLine is one line of the reply to a sync request. Progress lines have only Rows. The last
 // line has either Result or Error.
 type SyncLine struct {
-	Rows   int64                `json:"rows,omitempty"` // rows read so far
-	Result *tables.ImportResult `json:"result,omitempty"`
-	Review *Review              `json:"review,omitempty"` // accompanies Result
-	Error  *Error               `json:"error,omitempty"`
-}
-
-// An Importer imports entries into tables. Both a client and the agent's own service implement it,
-// so that a file can be watched from inside or outside the agent.
-type Importer interface {
-	// Tables describes all tables.
-	Tables(ctx context.Context) ([]fsm.TableInfo, error)
-
-	// Import replaces the content of a table. The keys must be in strictly ascending order.
-	Import(ctx context.Context, table string, opts tables.ImportOptions,
-		entries iter.Seq2[[]byte, []byte]) (tables.ImportResult, error)
+	Rows   int64                  `json:"rows,omitempty"` // rows read so far
+	Result *opresult.ImportResult `json:"result,omitempty"`
+	Review *Review                `json:"review,omitempty"` // accompanies Result
+	Error  *Error                 `json:"error,omitempty"`
 }
 
 // CheckChangeLimit implements the option max-change. It returns an error if an import changes or removes more than the given percentage of

@@ -23,7 +23,7 @@ import (
 	"sync"
 	"time"
 
-	"postraft/cluster"
+	"postraft/cluster/nodestatus"
 	"postraft/dict/base/safefile"
 	"postraft/dict/base/wait"
 	"postraft/fsm"
@@ -45,7 +45,7 @@ const (
 
 // A Source is the node whose tables are saved.
 type Source interface {
-	Status() cluster.Status
+	Status() nodestatus.Status
 	SaveSnapshot(ctx context.Context, w io.Writer) error
 
 	// PermanentTables describes the tables of one state. Each Digest covers only the permanent values.
@@ -116,7 +116,7 @@ func (s *Saver) Run(ctx context.Context) {
 }
 
 // check saves a snapshot if the newest intact one is old enough and has another fingerprint.
-func (s *Saver) check(ctx context.Context, status cluster.Status) error {
+func (s *Saver) check(ctx context.Context, status nodestatus.Status) error {
 	files, listErr := listSnapshots(s.Dir)
 	s.verifier.forgetAllExcept(files)
 	newest := newestIntact(files, s.verifier)

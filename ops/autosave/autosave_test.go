@@ -14,7 +14,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"postraft/cluster"
+	"postraft/cluster/nodestatus"
 	"postraft/dict"
 	"postraft/fsm"
 	"postraft/ops/autosave"
@@ -33,11 +33,11 @@ type source struct {
 	asked   int
 }
 
-func (s *source) Status() cluster.Status {
+func (s *source) Status() nodestatus.Status {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.asked++
-	return cluster.Status{Name: "n1", State: "follower", Leader: "n2", Ready: s.ready}
+	return nodestatus.Status{Name: "n1", State: "follower", Leader: "n2", Ready: s.ready}
 }
 
 func (s *source) PermanentTables() []fsm.TableInfo {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"postraft/cluster"
+	"postraft/cluster/clustererr"
 	"postraft/cluster/clustertest"
 	"postraft/dict/base/testkit"
 	"postraft/ops/api"
@@ -62,7 +63,7 @@ func newRelays(t *testing.T, edit clustertest.Edit) []*relay {
 func (r *relay) answer(ctx context.Context, from string, question []byte) ([]byte, error) {
 	feature := r.answering.Load()
 	if feature == nil {
-		return nil, cluster.ErrRefused
+		return nil, clustererr.ErrRefused
 	}
 	return feature.Answer(ctx, from, question)
 }

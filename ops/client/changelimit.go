@@ -11,9 +11,9 @@ import (
 	"postraft/ops/tables"
 )
 
-// A ChangeLimit is an api.Importer that implements the flags --max-change and --force on top of another Importer.
+// A ChangeLimit is an tables.Importer that implements the flags --max-change and --force on top of another Importer.
 type ChangeLimit struct {
-	api.Importer
+	tables.Importer
 
 	// Percent is the share of a table's entries that one import may change or remove. Zero means
 	// no limit.
@@ -32,7 +32,7 @@ func ParsePercent(text string) (float64, error) {
 	return 0, errors.New("want a percentage such as 20%")
 }
 
-// Import implements api.Importer. It counts the changes in a dry run first, so it iterates over the
+// Import implements tables.Importer. It counts the changes in a dry run first, so it iterates over the
 // entries twice, and does not account for what others write between the two passes. Like
 // [Client.Import], it does not fold the keys.
 func (l ChangeLimit) Import(ctx context.Context, table string, opts tables.ImportOptions,

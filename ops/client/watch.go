@@ -10,6 +10,7 @@ import (
 
 	"postraft/dict/base/wait"
 	"postraft/ops/api"
+	"postraft/ops/api/stepstream"
 	"postraft/ops/tables"
 )
 
@@ -160,7 +161,7 @@ func (c *Client) StepsFor(ctx context.Context, form tables.CopyForm, table, sign
 		req.query.Set("temporary", "true")
 	}
 	return c.stream(ctx, req, func(body io.Reader) error {
-		steps := api.NewStepReader(body)
+		steps := stepstream.NewStepReader(body)
 		steps.Budget = c.Budget
 		for {
 			step, err := steps.Next()

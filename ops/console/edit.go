@@ -14,6 +14,7 @@ import (
 	"postraft/ops/helpdesk/people"
 	"postraft/ops/service"
 	"postraft/ops/tables"
+	"postraft/ops/tables/opresult"
 )
 
 // Height of the field for a list of recipients, in lines.
@@ -185,7 +186,7 @@ func saveEntry(r *request) (response, error) {
 		return show(form), err
 	}
 	resp, err := previewOrCommit(r, form)
-	if errors.Is(err, tables.ErrChanged) {
+	if errors.Is(err, opresult.ErrChanged) {
 		return form.conflict(r)
 	}
 	return resp, err
@@ -293,7 +294,7 @@ func (f *entryForm) keepUnedited(stored dict.Item) {
 	}
 }
 
-// preview fails with tables.ErrChanged unless the entry is still as the form has seen it.
+// preview fails with opresult.ErrChanged unless the entry is still as the form has seen it.
 func (f *entryForm) preview(r *request) (*review, error) {
 	f.review = review{
 		Seen:      f.Seen,

@@ -16,6 +16,7 @@ import (
 	"postraft/ops/helpdesk/people"
 	"postraft/ops/service"
 	"postraft/ops/tables"
+	"postraft/ops/tables/opresult"
 )
 
 // An importPreview is what a dry run of an import has found.
@@ -78,7 +79,8 @@ func (p *importPage) preview(r *request) (*review, error) {
 
 // isSafetyLimit reports whether forcing an import overcomes its refusal, which may be nil.
 func isSafetyLimit(refusal error) bool {
-	return errors.Is(refusal, tables.ErrRemovalLimit) || errors.Is(refusal, tables.ErrEmptyEntries) || errors.Is(refusal, tables.ErrNothing)
+	return errors.Is(refusal, opresult.ErrRemovalLimit) || errors.Is(refusal, opresult.ErrEmptyEntries) ||
+		errors.Is(refusal, opresult.ErrNothing)
 }
 
 // addChanges sorts the changes of a dry run into the lists of the preview, and returns the keys of Newer.

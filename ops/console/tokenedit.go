@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"postraft/ops/api"
-	"postraft/ops/tables"
+	"postraft/ops/tables/opresult"
 )
 
 // tokenEditPage is the form for the rights of a token. The form submits all rights, so a stale one would give back a right that somebody
@@ -81,7 +81,7 @@ func saveTokenRights(r *request) (response, error) {
 		return err
 	})
 	switch {
-	case errors.Is(err, tables.ErrChanged):
+	case errors.Is(err, opresult.ErrChanged):
 		return showTokenConflict(r)
 	case err != nil:
 		return form, err

@@ -18,6 +18,7 @@ import (
 	"sync"
 
 	"postraft/cluster"
+	"postraft/cluster/clustererr"
 	"postraft/cluster/trust"
 )
 
@@ -123,7 +124,7 @@ func (r *Ring) Answer(n *cluster.Node, from string, question []byte) []byte {
 	case o.Do == Use, o.Do == Remove:
 		refused = r.change(n, o)
 	default:
-		refused = fmt.Errorf("%w: unknown keyring request; the sender may run a newer version", cluster.ErrRefused)
+		refused = fmt.Errorf("%w: unknown keyring request; the sender may run a newer version", clustererr.ErrRefused)
 	}
 	m := r.describe(n)
 	if refused != nil {

@@ -8,7 +8,7 @@ import (
 	"os"
 	"slices"
 
-	"postraft/cluster"
+	"postraft/cluster/nodestatus"
 	"postraft/cluster/store"
 	"postraft/cluster/trust"
 	"postraft/dict/base/private"
@@ -153,20 +153,20 @@ func (r *Ring) recordLocked(o order) error {
 }
 
 // Outdated returns a message for the operator if the secret file still contains a removed key.
-func (r *Ring) Outdated() (condition cluster.Condition, isOutdated bool) {
+func (r *Ring) Outdated() (condition nodestatus.Condition, isOutdated bool) {
 	saved, err := r.readOverride()
 	if err != nil || len(saved.Removed) == 0 {
-		return cluster.Condition{}, false
+		return nodestatus.Condition{}, false
 	}
 	inFile, err := ReadFile(r.File)
 	if err != nil {
-		return cluster.Condition{}, false
+		return nodestatus.Condition{}, false
 	}
 	secrets := saved.applyTo(inFile)
 	if len(secrets) == len(inFile) {
-		return cluster.Condition{}, false
+		return nodestatus.Condition{}, false
 	}
-	return cluster.Condition{
+	return nodestatus.Condition{
 		Text:   r.File + " still contains a removed key, so this node could not rejoin with an empty data directory",
 		Advice: updateAdvice(trust.Fingerprint(secrets[0])),
 	}, true

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"postraft/cluster"
+	"postraft/cluster/clustererr"
 	"postraft/cluster/clustertest"
 )
 
@@ -42,7 +43,7 @@ func (c *RelayCluster) forwarder(key handlerKey) cluster.Handler {
 	return func(ctx context.Context, from string, question []byte) ([]byte, error) {
 		handler, isSet := c.handlers.Load(key)
 		if !isSet {
-			return nil, cluster.ErrRefused
+			return nil, clustererr.ErrRefused
 		}
 		return handler.(cluster.Handler)(ctx, from, question)
 	}

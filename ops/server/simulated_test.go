@@ -13,6 +13,7 @@ import (
 	"postraft/cluster/clustertest"
 	"postraft/dict/base/testkit"
 	"postraft/ops/api"
+	"postraft/ops/api/stepstream"
 	"postraft/ops/server/gate"
 	"postraft/ops/service/auth"
 	"postraft/ops/tables"
@@ -137,7 +138,7 @@ func TestSteps_Latency(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer response.Body.Close()
-		steps := api.NewStepReader(response.Body)
+		steps := stepstream.NewStepReader(response.Body)
 		if _, err := steps.Next(); err != nil {
 			t.Fatal(err)
 		}

@@ -7,6 +7,7 @@ import (
 	"postraft/fsm"
 	"postraft/ops/api"
 	"postraft/ops/tables"
+	"postraft/ops/tables/opresult"
 )
 
 // The methods in this file add something to Submit for the operations that need little else. Keys are taken as they are; see FoldKey.
@@ -14,7 +15,7 @@ import (
 // Batch makes all edits or none. If a condition does not hold, the error has the kind api.Changed.
 func (s *Session) Batch(ctx context.Context, edits []tables.Edit, opts WriteOptions) (Result, error) {
 	result, err := s.Submit(ctx, &tables.EditEntries{Edits: edits}, opts)
-	if errors.Is(err, tables.ErrChanged) {
+	if errors.Is(err, opresult.ErrChanged) {
 		return Result{}, api.ReasonConditionFailed.Errorf("precondition failed: %v", err)
 	}
 	return result, err
@@ -23,7 +24,7 @@ func (s *Session) Batch(ctx context.Context, edits []tables.Edit, opts WriteOpti
 // UndoEntry reverts one change of an entry, and reports that change in Result.Reverted.
 func (s *Session) UndoEntry(ctx context.Context, op tables.UndoEntry, opts WriteOptions) (Result, error) {
 	result, err := s.Submit(ctx, &op, opts)
-	if errors.Is(err, tables.ErrNoChange) {
+	if errors.Is(err, opresult.ErrNoChange) {
 		return Result{}, api.Classify(err).About(api.Subject{Table: op.Table})
 	}
 	return result, explainUndoConflict(err)
@@ -40,7 +41,7 @@ func (s *Session) Undo(ctx context.Context, op tables.UndoChange, opts WriteOpti
 // explainUndoConflict gives the reason to an error about an entry that was modified after the change to
 // undo. It returns other errors, and nil, unchanged.
 func explainUndoConflict(err error) error {
-	if errors.Is(err, tables.ErrChanged) {
+	if errors.Is(err, opresult.ErrChanged) {
 		return api.Classify(err).Because(api.ReasonUndoConflict)
 	}
 	return err

@@ -9,6 +9,7 @@ import (
 	"syscall"
 
 	"postraft/cluster"
+	"postraft/cluster/clustererr"
 	"postraft/dict"
 	"postraft/ops/api"
 	"postraft/ops/keyring"
@@ -140,7 +141,7 @@ func (s *Session) Join(ctx context.Context, addresses []string) error {
 		return err
 	}
 	err := s.node.Join(ctx, addresses)
-	if err == nil || errors.Is(err, cluster.ErrRefused) {
+	if err == nil || errors.Is(err, clustererr.ErrRefused) {
 		return err
 	}
 	if errors.Is(err, dict.ErrUnknownOutcome) {

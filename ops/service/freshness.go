@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"postraft/cluster"
+	"postraft/cluster/clustererr"
 	"postraft/ops/api"
 	"postraft/ops/host/task"
 	"postraft/ops/service/auth"
@@ -77,7 +77,7 @@ func (s *Session) catchUp(ctx context.Context) ([]api.Warning, error) {
 		if err == nil {
 			return nil, s.node.WaitForTime(ctx)
 		}
-		if ctx.Err() != nil || !errors.Is(err, cluster.ErrNoLeader) {
+		if ctx.Err() != nil || !errors.Is(err, clustererr.ErrNoLeader) {
 			return nil, err
 		}
 	}

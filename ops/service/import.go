@@ -122,7 +122,7 @@ func (s *Session) ImportText(ctx context.Context, req ImportRequest, text Text) 
 	return s.ImportEntries(ctx, req, text.Content.All())
 }
 
-// Import implements api.Importer for watched files, which log their own outcome.
+// Import implements tables.Importer for watched files, which log their own outcome.
 func (s *Session) Import(ctx context.Context, table string, opts tables.ImportOptions,
 	entries iter.Seq2[[]byte, []byte]) (tables.ImportResult, error) {
 	req := NewImportRequest(table, opts)

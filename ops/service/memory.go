@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"time"
 
-	"postraft/cluster"
+	"postraft/cluster/nodestatus"
 	"postraft/dict/budget"
 	"postraft/ops/api"
 )
@@ -23,7 +23,7 @@ const (
 
 // NewBudget returns a memory budget of limit bytes. It also refuses an input that could never become a table, without reading it
 // to its end. tableMemory must be safe for concurrent use.
-func NewBudget(limit int64, tableMemory func() cluster.TableMemory) *budget.Budget {
+func NewBudget(limit int64, tableMemory func() nodestatus.TableMemory) *budget.Budget {
 	checkInput := func(bytes int64) error {
 		if bytes <= api.MinInputLimit {
 			return nil
@@ -40,7 +40,7 @@ func NewBudget(limit int64, tableMemory func() cluster.TableMemory) *budget.Budg
 }
 
 // inputLimit returns how many bytes one input may have, or 0 if there is no limit.
-func inputLimit(memory cluster.TableMemory) int64 {
+func inputLimit(memory nodestatus.TableMemory) int64 {
 	if memory.Limit == 0 {
 		return 0
 	}

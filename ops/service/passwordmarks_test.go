@@ -15,6 +15,7 @@ import (
 	"postraft/ops/service"
 	"postraft/ops/service/auth"
 	"postraft/ops/tables"
+	"postraft/ops/tables/opresult"
 )
 
 const smartHost = "[smtp.example.com]"
@@ -192,18 +193,18 @@ func TestPasswords_HistoryOfDroppedTable(t *testing.T) {
 	}
 
 	dryRun := service.WriteOptions{DryRun: true}
-	if _, err := s.desk().RestoreTable(t.Context(), "logins", s.passwordChange, dryRun); !errors.Is(err, tables.ErrForgotten) {
+	if _, err := s.desk().RestoreTable(t.Context(), "logins", s.passwordChange, dryRun); !errors.Is(err, opresult.ErrForgotten) {
 		t.Errorf("a restore: got %v, want a refusal", err)
 	}
 	for _, index := range []uint64{s.passwordChange, dropped} {
-		if _, err := s.desk().Undo(t.Context(), tables.UndoChange{Index: index}, dryRun); !errors.Is(err, tables.ErrForgotten) {
+		if _, err := s.desk().Undo(t.Context(), tables.UndoChange{Index: index}, dryRun); !errors.Is(err, opresult.ErrForgotten) {
 			t.Errorf("the undo of change %d: got %v, want a refusal", index, err)
 		}
 	}
 
 	yield := func(tables.Event) error { return errors.New("got an event") }
 	idle := func(uint64) error { return errors.New("got no event") }
-	if err := s.desk().Node().Watch(t.Context(), "logins", new(s.passwordChange-1), yield, idle); !errors.Is(err, tables.ErrForgotten) {
+	if err := s.desk().Node().Watch(t.Context(), "logins", new(s.passwordChange-1), yield, idle); !errors.Is(err, opresult.ErrForgotten) {
 		t.Errorf("a watch from before the drop: got %v, want a refusal", err)
 	}
 

@@ -8,7 +8,7 @@ import (
 	"postraft/dict"
 	"postraft/ops/postfix/catalog"
 	"postraft/ops/service/auth"
-	"postraft/proxy"
+	"postraft/proxy/proxystats"
 )
 
 // Relays is what the service needs to know about Postfix; package site implements it. Its methods are called concurrently.
@@ -76,6 +76,6 @@ func (s *Session) UsedBy(ctx context.Context) ([]string, error) {
 	return users, nil
 }
 
-func wasUsedRecently(table proxy.TableCounts) bool {
+func wasUsedRecently(table proxystats.TableCounts) bool {
 	return time.Since(table.Asked) < dict.Day
 }

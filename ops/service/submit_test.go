@@ -23,6 +23,7 @@ import (
 	"postraft/ops/service/auth"
 	"postraft/ops/tables"
 	"postraft/ops/tables/changeset"
+	"postraft/ops/tables/opresult"
 )
 
 // noSources is the Sources of a node without any.
@@ -184,8 +185,8 @@ func TestSubmit_LimitHoldsAcrossNodes(t *testing.T) {
 		writers.Go(func() {
 			// All writers depend on the whole table, so some are told to try again.
 			var op tables.Operation
-			err := tables.ErrContended
-			for errors.Is(err, tables.ErrContended) && t.Context().Err() == nil {
+			err := opresult.ErrContended
+			for errors.Is(err, opresult.ErrContended) && t.Context().Err() == nil {
 				op = []tables.Operation{
 					&tables.WriteEntry{Table: "t", Key: key, Value: value},
 					&tables.EditEntries{Edits: []tables.Edit{{Table: "t", Key: key, Value: value}, {Table: "u", Key: key, Value: value}}},

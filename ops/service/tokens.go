@@ -13,6 +13,7 @@ import (
 	"postraft/ops/api"
 	"postraft/ops/service/auth"
 	"postraft/ops/tables"
+	"postraft/ops/tables/opresult"
 )
 
 // Tokens lists the tokens that have no more rights than the caller, without their hashes.
@@ -71,7 +72,7 @@ func (s *Session) storeToken(ctx context.Context, name string, encoded []byte) e
 	}
 
 	err := s.writeToken(ctx, name, encoded, fsm.IfAbsent.Holds)
-	if errors.Is(err, tables.ErrChanged) {
+	if errors.Is(err, opresult.ErrChanged) {
 		return api.ReasonTokenExists.Errorf("token %s already exists", name).
 			WithCause("there is already a token %q", name).About(api.Subject{Token: name})
 	}
@@ -83,7 +84,7 @@ func (s *Session) EditToken(ctx context.Context, name string, change api.TokenCh
 	return s.EditTokenIf(ctx, name, change, func(api.Token) bool { return true })
 }
 
-// EditTokenIf is EditToken on a condition. Unless isExpected accepts the stored token, it fails with tables.ErrChanged.
+// EditTokenIf is EditToken on a condition. Unless isExpected accepts the stored token, it fails with opresult.ErrChanged.
 func (s *Session) EditTokenIf(ctx context.Context, name string, change api.TokenChange, isExpected func(api.Token) bool) (api.Token, error) {
 	if err := s.Require(auth.ManageTokens, ""); err != nil {
 		return api.Token{}, err
@@ -103,7 +104,7 @@ func (s *Session) EditTokenIf(ctx context.Context, name string, change api.Token
 		return api.Token{}, err
 	}
 	if !isExpected(current) {
-		return api.Token{}, fmt.Errorf("edit token %s: %w", name, tables.ErrChanged)
+		return api.Token{}, fmt.Errorf("edit token %s: %w", name, opresult.ErrChanged)
 	}
 	edited, err := s.rights.EditToken(stored, change)
 	if err != nil {
@@ -127,13 +128,13 @@ func (s *Session) RevokeToken(ctx context.Context, name string) error {
 	}
 	isRevocable := func(item dict.Item) bool { return s.rights.MayRevoke(item.Current().Value) }
 	err := s.writeToken(ctx, name, nil, isRevocable)
-	if errors.Is(err, tables.ErrChanged) || errors.Is(err, dict.ErrNoTable) {
+	if errors.Is(err, opresult.ErrChanged) || errors.Is(err, dict.ErrNoTable) {
 		return unknownTokenError(name)
 	}
 	return explainUnknown(err, api.ReasonTokensUnconfirmed)
 }
 
-// writeToken stores a token, or deletes it if value is nil. It fails with tables.ErrChanged unless the condition holds for its entry.
+// writeToken stores a token, or deletes it if value is nil. It fails with opresult.ErrChanged unless the condition holds for its entry.
 func (s *Session) writeToken(ctx context.Context, name string, value []byte, condition func(dict.Item) bool) error {
 	write := &tables.WriteEntry{Table: dict.TokenTable, Key: []byte(name), Value: value}
 	_, err := s.tokenWriter().Submit(ctx, write, WriteOptions{If: tables.IfEntry(write.Table, write.Key, condition)})

@@ -11,7 +11,7 @@ import (
 	"postraft/ops/api"
 	"postraft/ops/opstest"
 	"postraft/ops/service/auth"
-	"postraft/ops/tables"
+	"postraft/ops/tables/opresult"
 )
 
 // TestTokens_RewriteCannotBeRaced ensures that no rewrite of a token gives back a right that somebody has taken away meanwhile.
@@ -48,7 +48,7 @@ func TestTokens_RewriteCannotBeRaced(t *testing.T) {
 					return err
 				})
 				session := newService(node.Node, func(*inspection) error { return getInFirst() }).Session(auth.Operator())
-				if err := rewrite(session, name); !errors.Is(err, tables.ErrChanged) || !bytes.Equal(stored(), want) {
+				if err := rewrite(session, name); !errors.Is(err, opresult.ErrChanged) || !bytes.Equal(stored(), want) {
 					t.Errorf("%s: got %v, and the token is %s, want %s", name, err, stored(), want)
 				}
 			}
@@ -68,7 +68,7 @@ func TestTokens_EditOnCondition(t *testing.T) {
 			t.Fatal(err)
 		}
 		_, err := session.EditTokenIf(t.Context(), "ben", api.TokenChange{Admin: new(true)}, isReadOnly)
-		if !errors.Is(err, tables.ErrChanged) {
+		if !errors.Is(err, opresult.ErrChanged) {
 			t.Errorf("the edit of a changed token: %v", err)
 		}
 		if tokens, err := session.Tokens(); err != nil || tokens[0].Admin {

@@ -11,6 +11,7 @@ import (
 	"postraft/dict/base/testkit"
 	"postraft/dict/pattern"
 	"postraft/ops/tables"
+	"postraft/ops/tables/opresult"
 )
 
 // mustDeploy applies files, from alternating names and texts, and fails the test if that is refused.
@@ -94,7 +95,7 @@ func TestApplyDirectory_MergesRules(t *testing.T) {
 				execute(t, n, importOp(t, "", test.theirs, tables.ImportOptions{Type: test.typ}))
 				applied, err := deploy(t, n, directoryOp(t, n, fileName, test.file))
 				if test.want == "" {
-					if !errors.Is(err, tables.ErrChanged) {
+					if !errors.Is(err, opresult.ErrChanged) {
 						t.Errorf("want a conflict, got %v and %+v", err, applied)
 					}
 					return
@@ -209,7 +210,7 @@ func TestApplyDirectory_NoteOfOthers(t *testing.T) {
 		execute(t, n, writeOp("a", "1", tables.Details{Note: new("ask ann")}))
 		mustDeploy(t, n, "t", "a 2\nb 1\n")
 		wantText(t, n, "# ask ann\na 2\nb 1\n")
-		if _, err := deploy(t, n, directoryOp(t, n, "t", "b 1\n")); !errors.Is(err, tables.ErrChanged) {
+		if _, err := deploy(t, n, directoryOp(t, n, "t", "b 1\n")); !errors.Is(err, opresult.ErrChanged) {
 			t.Errorf("the deletion gives %v", err)
 		}
 	})
@@ -236,7 +237,7 @@ func TestApplyDirectory_EmptyFile(t *testing.T) {
 		n := on(newCluster(t, 1).Leader())
 		mustDeploy(t, n, "t", "a 1\nb 1\n")
 		execute(t, n, writeOp("theirs", "1", tables.Details{}))
-		if _, err := deploy(t, n, directoryOp(t, n, "t", "")); !errors.Is(err, tables.ErrRemovalLimit) {
+		if _, err := deploy(t, n, directoryOp(t, n, "t", "")); !errors.Is(err, opresult.ErrRemovalLimit) {
 			t.Errorf("the apply gives %v", err)
 		}
 	})
@@ -258,7 +259,7 @@ func TestApplyDirectory_UnknownBase(t *testing.T) {
 			t.Errorf("the unchanged file gives %+v, and %d kept", applied.Tables, len(applied.Kept)+applied.MoreKept)
 		}
 		for _, edited := range []string{large.String() + "new 1\n", "# note\n" + large.String()} {
-			if applied, err := deploy(t, n, directoryOp(t, n, "t", edited)); !errors.Is(err, tables.ErrChanged) || len(applied.UnknownBase) != 1 {
+			if applied, err := deploy(t, n, directoryOp(t, n, "t", edited)); !errors.Is(err, opresult.ErrChanged) || len(applied.UnknownBase) != 1 {
 				t.Errorf("an edited file gives %v", err)
 			}
 		}

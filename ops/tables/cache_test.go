@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"postraft/cluster"
+	"postraft/cluster/clustererr"
 	"postraft/cluster/clustertest"
 	"postraft/dict"
 	"postraft/dict/base/testkit"
@@ -142,7 +143,7 @@ func TestNode_MaxEntries(t *testing.T) {
 			}
 		}
 		_, err := importInto(t.Context(), on(c.Nodes[1]), "cache", tables.ImportOptions{Force: true}, many)
-		if !errors.Is(err, cluster.ErrRefused) || !strings.Contains(err.Error(), "11 entries, and its max-entries is 10") {
+		if !errors.Is(err, clustererr.ErrRefused) || !strings.Contains(err.Error(), "11 entries, and its max-entries is 10") {
 			t.Errorf("import of too much: %v", err)
 		}
 	})
@@ -232,7 +233,7 @@ func TestNode_RestoreBeforeLimit(t *testing.T) {
 			t.Fatal(err)
 		}
 		n.Want("t", "a", "")
-		if _, err := attempt(ctx, on(n), &tables.RestoreTable{Table: "t", Index: at}); !errors.Is(err, cluster.ErrRefused) {
+		if _, err := attempt(ctx, on(n), &tables.RestoreTable{Table: "t", Index: at}); !errors.Is(err, clustererr.ErrRefused) {
 			t.Errorf("restored in spite of the limit: %v", err)
 		}
 		if err := alter(ctx, on(n), &fsm.Drop{Table: "t"}); err != nil {

@@ -9,6 +9,7 @@ import (
 	"postraft/fsm"
 	"postraft/ops/tables/changeset"
 	"postraft/ops/tables/internal/commit"
+	"postraft/ops/tables/opresult"
 )
 
 // log returns the way into the raft log for the caller of the node.
@@ -42,7 +43,7 @@ func (p *Plan) commit(ctx context.Context) error {
 		return removalLimitError(p.result.Import.Table, result.Text, nil)
 	}
 	if _, needsUpgrade := errors.AsType[*commit.UpgradeError](err); needsUpgrade {
-		return &Refusal{Reason: ErrUpgradeNeeded, Text: err.Error()}
+		return &opresult.Refusal{Reason: opresult.ErrUpgradeNeeded, Text: err.Error()}
 	}
 	if _, changesSettings := p.command.(*fsm.Set); changesSettings && errors.Is(err, dict.ErrFull) {
 		return cacheTooLargeError(p.node.TableMemory())

@@ -38,34 +38,6 @@ type DirectoryFile struct {
 	Annotations []dict.Annotation
 }
 
-// Applied describes what an ApplyDirectory has done, or would do.
-type Applied struct {
-	Index  uint64         `json:"index"`  // of the change, by which it can be undone; 0 if nothing was committed
-	Tables []AppliedTable `json:"tables"` // those with a file, in the order of the files
-	Drift
-
-	// Kept lists the changes of others that the files lack, and that stay in the tables.
-	Kept     []Reversal `json:"kept,omitempty"`
-	MoreKept int        `json:"more_kept,omitempty"` // that are not listed
-
-	Hidden     []HiddenChange `json:"hidden,omitempty"`
-	MoreHidden int            `json:"more_hidden,omitempty"` // that are not listed
-}
-
-// An AppliedTable is the effect of one file.
-type AppliedTable struct {
-	Table     string `json:"table"`
-	Created   bool   `json:"created"`
-	Modified  bool   `json:"modified"` // the table is not as it was
-	Added     int    `json:"added"`
-	Changed   int    `json:"changed"`
-	Removed   int    `json:"removed"`
-	Unchanged int    `json:"unchanged"`
-
-	// Skipped is true if a watched file owns the table, and the file in the directory has no edit.
-	Skipped bool `json:"skipped,omitempty"`
-}
-
 // Add adds a file to the operation. It keeps only the annotations, so the caller can release the rest before it reads the next file.
 func (op *ApplyDirectory) Add(ctx context.Context, n Node, file DirectoryFile) error {
 	if slices.ContainsFunc(op.files, func(other *ImportTable) bool { return other.Table == file.Table }) {

@@ -15,6 +15,7 @@ import (
 	"postraft/dict/tablefile"
 	"postraft/fsm"
 	"postraft/ops/tables"
+	"postraft/ops/tables/opresult"
 )
 
 // directoryOp returns the operation for files, from alternating names and texts.
@@ -43,7 +44,7 @@ func deploy(t *testing.T, n tables.Node, op *tables.ApplyDirectory) (tables.Appl
 	t.Helper()
 	result, err := n.Execute(t.Context(), op, tables.ExecuteOptions{Check: func(p *tables.Plan) error {
 		if p.CheckDrift() != nil {
-			return tables.ErrChanged
+			return opresult.ErrChanged
 		}
 		return n.CheckLimits(p)
 	}})

@@ -13,6 +13,7 @@ import (
 	"postraft/fsm"
 	"postraft/fsm/packed"
 	"postraft/ops/tables/changeset"
+	"postraft/ops/tables/opresult"
 )
 
 // This file restricts what a Node shows to the keys in Node.Domains, which it calls "own" keys.
@@ -106,7 +107,7 @@ func (m *domainMatcher) matchesASCII(key []byte) bool {
 }
 
 func (n Node) otherDomain(why string) error {
-	return fmt.Errorf("%w %s: %s", ErrOtherDomain, strings.Join(n.Domains, ", "), why)
+	return fmt.Errorf("%w %s: %s", opresult.ErrOtherDomain, strings.Join(n.Domains, ", "), why)
 }
 
 // OwnEntries filters the entries of a table by Node.Domains.

@@ -20,37 +20,6 @@ import (
 // maxListed limits Drift.Reverts, Applied.Kept and Applied.Hidden.
 const maxListed = 200
 
-// Drift lists the changes of others that an apply or an import reverts.
-type Drift struct {
-	Reverts     []Reversal `json:"reverts,omitempty"`
-	MoreReverts int        `json:"more_reverts,omitempty"` // that are not listed
-
-	// UnknownBase names the tables whose last deployment is unknown, so that each difference from the file is among the reverts.
-	UnknownBase []string `json:"unknown_base,omitempty"`
-}
-
-// Len returns the number of reverted changes.
-func (d Drift) Len() int {
-	return len(d.Reverts) + d.MoreReverts
-}
-
-// A Reversal is an entry, or a rule of a pattern table, that somebody else has changed, so that it differs from the file.
-type Reversal struct {
-	Table string  `json:"table"`
-	Key   string  `json:"key"`              // empty for a rule
-	Now   *string `json:"current"`          // null if there is no entry
-	File  *string `json:"file"`             // likewise
-	IsNew bool    `json:"is_new,omitempty"` // the change has added the entry
-
-	// These describe that change, as in an Event. They are zero if the history no longer has it.
-	Index uint64    `json:"index,omitempty"`
-	Time  time.Time `json:"time,omitzero"`
-	Way   string    `json:"way,omitempty"`
-	Node  string    `json:"node,omitempty"`
-	Token string    `json:"token,omitempty"`
-	User  string    `json:"user,omitempty"`
-}
-
 // A driftSearch has the versions of one table that are compared.
 type driftSearch struct {
 	name    string

@@ -76,7 +76,7 @@ func attributeTo(record *fsm.Record, current *fsm.Table, queries []authorQuery, 
 			isAuthor = q.differsBetween(record.Before.Item([]byte(q.key)), current.Item([]byte(q.key)))
 		}
 		if isAuthor {
-			reverts[q.position].setAuthor(record)
+			setAuthor(&reverts[q.position], record)
 		} else {
 			remaining = append(remaining, q)
 		}
@@ -111,7 +111,7 @@ func (q authorQuery) ruleDiffersFrom(hadLine map[string]bool) bool {
 	}
 }
 
-func (r *Reversal) setAuthor(record *fsm.Record) {
+func setAuthor(r *Reversal, record *fsm.Record) {
 	r.Index = record.Index
 	r.Time = record.Time
 	r.Way = record.Way.String()

@@ -9,9 +9,11 @@ import (
 	"time"
 
 	"postraft/cluster"
+	"postraft/cluster/clustererr"
 	"postraft/dict/base/testkit"
 	"postraft/fsm"
 	"postraft/ops/tables"
+	"postraft/ops/tables/opresult"
 )
 
 var unguarded = tables.Guard{Table: func(string) error { return nil }, Key: func(string, []byte) error { return nil }}
@@ -100,7 +102,7 @@ func TestUndoStep_Refusals(t *testing.T) {
 		}
 		shared := apply(&fsm.Write{Ops: []fsm.Op{{Way: fsm.WayCommand, Table: "t", Key: k, Value: k},
 			{Way: fsm.WayCommand, Table: "u", Key: k, Value: k}}})
-		if _, err := attempt(t.Context(), n, &tables.UndoChange{Index: shared, Guard: unguarded}); !errors.Is(err, cluster.ErrRefused) {
+		if _, err := attempt(t.Context(), n, &tables.UndoChange{Index: shared, Guard: unguarded}); !errors.Is(err, clustererr.ErrRefused) {
 			t.Errorf("two writes in one log entry: %v", err)
 		}
 		edited, err := attempt(t.Context(), n, &tables.EditEntries{Edits: []tables.Edit{{Table: "t", Key: k}, {Table: "u", Key: k}}})
@@ -109,7 +111,7 @@ func TestUndoStep_Refusals(t *testing.T) {
 		}
 		apply(&fsm.Drop{Table: "v"})
 		apply(&fsm.Rename{Table: "u", To: "v"}) // the history of the dropped table displaces that of u
-		if _, err := attempt(t.Context(), n, &tables.UndoChange{Index: edited.Index, Guard: unguarded}); !errors.Is(err, tables.ErrForgotten) {
+		if _, err := attempt(t.Context(), n, &tables.UndoChange{Index: edited.Index, Guard: unguarded}); !errors.Is(err, opresult.ErrForgotten) {
 			t.Errorf("half of the step is forgotten: %v", err)
 		}
 	})
@@ -122,11 +124,11 @@ func TestEdit_OlderNode(t *testing.T) {
 		n.Create("t")
 		edits := []tables.Edit{{Table: "t", Key: []byte("k"), Value: []byte("v")}, {Table: "t", Key: []byte("l"), Value: []byte("v")}}
 		_, err := attempt(t.Context(), on(n), &tables.EditEntries{Edits: edits})
-		if !errors.Is(err, cluster.ErrRefused) || !strings.Contains(err.Error(), "upgrade all relays") || len(n.FSM().Stages()) > 0 {
+		if !errors.Is(err, clustererr.ErrRefused) || !strings.Contains(err.Error(), "upgrade all relays") || len(n.FSM().Stages()) > 0 {
 			t.Errorf("%v; stages: %v", err, n.FSM().Stages())
 		}
 		once := tables.ImportOptions{Force: true, Accept: func(digest string) bool { return digest == "" }}
-		if _, err := importInto(t.Context(), on(n), "u", once, func(func(k, v []byte) bool) {}); !errors.Is(err, cluster.ErrRefused) {
+		if _, err := importInto(t.Context(), on(n), "u", once, func(func(k, v []byte) bool) {}); !errors.Is(err, clustererr.ErrRefused) {
 			t.Errorf("a creation with a condition: %v", err)
 		}
 		importAliases(t, on(n), "u", 1, "ann")

@@ -6,13 +6,14 @@ import (
 	"testing"
 
 	"postraft/cluster"
+	"postraft/cluster/clustererr"
 	"postraft/dict"
 )
 
 // TestErrors_NameKindOnce ensures that an error which quotes a failed write does not repeat the kind of that failure.
 func TestErrors_NameKindOnce(t *testing.T) {
 	unconfirmed := &cluster.UnconfirmedWriteError{Cause: errors.New("connection lost")}
-	noLeader := fmt.Errorf("%w: connection lost", cluster.ErrNoLeader)
+	noLeader := fmt.Errorf("%w: connection lost", clustererr.ErrNoLeader)
 	const noChange = "no entry had to be changed, but the cluster has not confirmed that "
 	tests := []struct {
 		err       error
@@ -28,7 +29,7 @@ func TestErrors_NameKindOnce(t *testing.T) {
 		if got := test.err.Error(); got != test.want {
 			t.Errorf("got %q, want %q", got, test.want)
 		}
-		isRetry := errors.Is(test.err, dict.ErrRetry) && !errors.Is(test.err, cluster.ErrNoLeader)
+		isRetry := errors.Is(test.err, dict.ErrRetry) && !errors.Is(test.err, clustererr.ErrNoLeader)
 		if !isRetry || errors.Is(test.err, dict.ErrUnknownOutcome) != test.isUnknown {
 			t.Errorf("%q is of the wrong kind", test.err)
 		}

@@ -6,7 +6,7 @@ import (
 	"iter"
 	"slices"
 
-	"postraft/cluster"
+	"postraft/cluster/nodestatus"
 	"postraft/dict"
 	"postraft/fsm"
 	"postraft/ops/tables/changeset"
@@ -104,7 +104,7 @@ func evictedKeys(table *fsm.Table, count int) iter.Seq[[]byte] {
 }
 
 // cacheTooLargeError explains why a limit can make a table grow, even though it deletes entries.
-func cacheTooLargeError(memory cluster.TableMemory) error {
+func cacheTooLargeError(memory nodestatus.TableMemory) error {
 	return fmt.Errorf("%w: %v, and the remaining entries would need more, because a table with a limit also stores the order of its writes; "+
 		"nothing was changed; set a lower --max-entries, or raise --max-table-bytes on every node", dict.ErrFull, memory)
 }

@@ -10,6 +10,7 @@ import (
 	"postraft/dict"
 	"postraft/dict/base/wait"
 	"postraft/fsm"
+	"postraft/ops/tables/opresult"
 )
 
 // An operation that meets concurrent writers is planned again, after a pause that doubles from firstPause to longestPause. It fails
@@ -21,9 +22,6 @@ const (
 	firstPause   = 500 * time.Microsecond
 	longestPause = 200 * time.Millisecond
 )
-
-// ErrContended means that an operation has given up, because others kept changing what it had read. Nothing was changed.
-var ErrContended = fmt.Errorf("conflict with other writers: %w", dict.ErrRetry)
 
 // errCheckUnfinished means that a request has timed out or ended while its change was being planned and checked. Nothing was changed.
 var errCheckUnfinished = fmt.Errorf("the change was still being checked, which may wait for a database: %w", dict.ErrRetry)
@@ -209,12 +207,12 @@ func (e execution) retry(ctx context.Context) (Result, error) {
 			return result, err
 		}
 		if attempts == maxAttempts || attempts >= minAttempts && time.Since(began) > retryTime {
-			return Result{}, fmt.Errorf("%w: the tables were modified during each of %d attempts", ErrContended, attempts)
+			return Result{}, fmt.Errorf("%w: the tables were modified during each of %d attempts", opresult.ErrContended, attempts)
 		}
 
 		// The pause is random, so that the writers of one key do not meet again.
 		if !wait.Sleep(ctx, rand.N(pause)) {
-			return Result{}, fmt.Errorf("%w: %w", ErrContended, context.Cause(ctx))
+			return Result{}, fmt.Errorf("%w: %w", opresult.ErrContended, context.Cause(ctx))
 		}
 		kind = afterConflict
 		pause = min(2*pause, longestPause)

@@ -11,10 +11,12 @@ import (
 	"time"
 
 	"postraft/cluster"
+	"postraft/cluster/clustererr"
 	"postraft/dict"
 	"postraft/dict/base/testkit"
 	"postraft/fsm"
 	"postraft/ops/tables"
+	"postraft/ops/tables/opresult"
 )
 
 // interfering returns options with which another write is committed between each plan and its commit.
@@ -77,7 +79,7 @@ func TestExecute_GivesUpOnOneBusyKey(t *testing.T) {
 
 		began := time.Now()
 		_, err := node.Execute(t.Context(), writeOp("a", "mine", tables.Details{Note: new("note")}), opts)
-		if !errors.Is(err, tables.ErrContended) || time.Since(began) > 5*time.Second {
+		if !errors.Is(err, opresult.ErrContended) || time.Since(began) > 5*time.Second {
 			t.Errorf("got %v after %v, want a prompt conflict", err, time.Since(began))
 		}
 	})
@@ -120,7 +122,7 @@ func TestIfNoChangeSince_SeesNewVersion(t *testing.T) {
 		opts := tables.ExecuteOptions{If: tables.IfNoChangeSince("t", node.FSM().State().Index, isSync)}
 
 		execute(t, node, importOp(t, "", "a 1\nb 1\n", tables.ImportOptions{NewVersion: true, Way: fsm.WayServer}))
-		if _, err := node.Execute(t.Context(), importOp(t, "", "a 1\n", tables.ImportOptions{}), opts); !errors.Is(err, tables.ErrChanged) {
+		if _, err := node.Execute(t.Context(), importOp(t, "", "a 1\n", tables.ImportOptions{}), opts); !errors.Is(err, opresult.ErrChanged) {
 			t.Errorf("got %v, want ErrChanged", err)
 		}
 	})
@@ -165,7 +167,7 @@ func TestExecute_SlowCheck(t *testing.T) {
 			cancel()
 
 			isTimeout := errors.Is(err, context.DeadlineExceeded) && errors.Is(err, dict.ErrRetry)
-			if !isTimeout || errors.Is(err, cluster.ErrNoLeader) || errors.Is(err, tables.ErrContended) {
+			if !isTimeout || errors.Is(err, clustererr.ErrNoLeader) || errors.Is(err, opresult.ErrContended) {
 				t.Errorf("%T with the verdict %v: got %v, want a timeout", test.op, test.verdict, err)
 			}
 		}

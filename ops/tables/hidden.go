@@ -5,22 +5,12 @@ import (
 	"iter"
 	"net/netip"
 	"slices"
-	"time"
 
 	"postraft/dict"
 	"postraft/dict/pattern"
 	"postraft/fsm"
 	"postraft/ops/tables/changeset"
 )
-
-// A HiddenChange is a change of a file that lookups do not see yet, because somebody else's temporary value covers it. For example, a
-// member who is removed from a list keeps getting its mail while the list has a holiday forward.
-type HiddenChange struct {
-	Table   string    `json:"table"`
-	Key     string    `json:"key"`   // of the temporary value
-	Value   string    `json:"value"` // that lookups get instead
-	Expires time.Time `json:"expires"`
-}
 
 // reportHidden adds the hidden changes of an existing table to Result.Applied. dated has the temporary values of the file.
 func (p *Plan) reportHidden(table *TableChange, base appliedFile, dated map[string]dict.Item) {

@@ -6,6 +6,7 @@ import (
 
 	"postraft/ops/opstest"
 	"postraft/ops/tables"
+	"postraft/ops/tables/opresult"
 )
 
 // TestNode_HiddenUntil ensures that each way to the history ends at the hidden part, and still leads to the changes after it.
@@ -33,7 +34,7 @@ func TestNode_HiddenUntil(t *testing.T) {
 	errWatched := errors.New("the watch has begun")
 	yield := func(tables.Event) error { return errWatched }
 	idle := func(uint64) error { return errWatched }
-	for from, want := range map[uint64]error{hidden - 1: tables.ErrForgotten, hidden: errWatched, visible: errWatched} {
+	for from, want := range map[uint64]error{hidden - 1: opresult.ErrForgotten, hidden: errWatched, visible: errWatched} {
 		if err := node.Watch(t.Context(), "logins", &from, yield, idle); !errors.Is(err, want) {
 			t.Errorf("a watch from %d: got %v, want %v", from, err, want)
 		}

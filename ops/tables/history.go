@@ -9,6 +9,7 @@ import (
 
 	"postraft/dict"
 	"postraft/fsm"
+	"postraft/ops/tables/opresult"
 )
 
 // A History is what a node still knows about past changes of a table and of one of its keys.
@@ -46,7 +47,7 @@ func (n Node) HidesPast(table string, index uint64) bool {
 // hiddenPastError returns the error for a request that needs a part of the history which is hidden from the caller.
 func hiddenPastError(index uint64) error {
 	return summarizedError{
-		error: fmt.Errorf("%w: a table that held passwords at index %d is hidden from this token", ErrForgotten, index),
+		error: fmt.Errorf("%w: a table that held passwords at index %d is hidden from this token", opresult.ErrForgotten, index),
 		cause: fmt.Sprintf("a table that held passwords at change %d is hidden from this token", index),
 		hint:  "use a token whose --table names it, or run the command on a relay without a token",
 	}
@@ -131,7 +132,7 @@ func (n Node) Earliest(table string) uint64 {
 func (n Node) forgotten(table string) error {
 	_, from := n.FSM().History().Versions(n.FSM().State(), table)
 	return summarizedError{
-		error: fmt.Errorf("%w: it has all versions from index %d on", ErrForgotten, from),
+		error: fmt.Errorf("%w: it has all versions from index %d on", opresult.ErrForgotten, from),
 		cause: fmt.Sprintf("this node's history of %s is complete only from change %d on", table, from),
 	}
 }

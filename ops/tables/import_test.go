@@ -12,13 +12,14 @@ import (
 	"testing"
 	"time"
 
-	"postraft/cluster"
+	"postraft/cluster/clustererr"
 	"postraft/cluster/clustertest"
 	"postraft/dict"
 	"postraft/dict/base/testkit"
 	"postraft/dict/pattern"
 	"postraft/fsm"
 	"postraft/ops/tables"
+	"postraft/ops/tables/opresult"
 )
 
 // numbered yields entries number 0 up to count whose values value makes; where that is empty there is no entry.
@@ -343,7 +344,7 @@ func TestNode_ImportIntoEmpty(t *testing.T) {
 			gone()
 		}
 		if _, err := importInto(patient(t), on(n), "limited", tables.ImportOptions{},
-			stretched(count, same)); !errors.Is(err, cluster.ErrRefused) {
+			stretched(count, same)); !errors.Is(err, clustererr.ErrRefused) {
 			t.Errorf("too many: %v", err)
 		}
 		gone()
@@ -386,7 +387,7 @@ func TestImport_IfDigestOfRules(t *testing.T) {
 				both.Go(func() { errs[i] = load(node, seen, fmt.Sprintf("10.0.0.0/8 OK\n192.0.2.%d REJECT %d\n", round, i)) })
 			}
 			both.Wait()
-			if (errs[0] == nil) == (errs[1] == nil) || !errors.Is(cmp.Or(errs[0], errs[1]), tables.ErrChanged) {
+			if (errs[0] == nil) == (errs[1] == nil) || !errors.Is(cmp.Or(errs[0], errs[1]), opresult.ErrChanged) {
 				t.Errorf("round %d: %v and %v", round, errs[0], errs[1])
 			}
 		}

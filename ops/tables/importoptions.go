@@ -1,6 +1,9 @@
 package tables
 
 import (
+	"context"
+	"iter"
+
 	"postraft/dict"
 	"postraft/fsm"
 )
@@ -63,34 +66,13 @@ func (o ImportOptions) changesFolding(table *fsm.Table) bool {
 	return o.TakesBytes(table.Settings) != table.Settings.NoUTF8
 }
 
-// An ImportResult counts the entries of an import.
-type ImportResult struct {
-	Table     string `json:"table"`
-	Added     int    `json:"added"`
-	Changed   int    `json:"changed"`
-	Removed   int    `json:"removed"`
-	Unchanged int    `json:"unchanged"`
-	Version   uint64 `json:"version"`         // of the table after the import
-	Was       uint64 `json:"was"`             // version before the import; 0 if there was no table
-	Index     uint64 `json:"index,omitempty"` // see Result.ReplyIndex
-	DryRun    bool   `json:"dry_run"`
-	Refused   string `json:"refused,omitempty"` // only after a dry run: why the import would be refused
-	Differs   bool   `json:"modified"`          // the table is not as it was, or after a dry run would not be
-	NoUTF8    bool   `json:"no_utf8,omitempty"` // repeats ImportOptions.NoUTF8
+// An Importer imports entries into tables. Both a client and the agent's own service implement it,
+// so that a file can be watched from inside or outside the agent.
+type Importer interface {
+	// Tables describes all tables.
+	Tables(ctx context.Context) ([]fsm.TableInfo, error)
 
-	// Uncovered is how many of the removed entries are temporary values of keys whose permanent value applies again.
-	Uncovered int `json:"uncovered,omitempty"`
-
-	// Drift lists the changes since the last import that this one deletes or reverts. It is nil if none are known.
-	Drift *Drift `json:"drift,omitempty"`
-}
-
-// Modified returns the number of entries that were added, changed or removed.
-func (r ImportResult) Modified() int {
-	return r.Added + r.Changed + r.Removed
-}
-
-// Imported returns the number of entries that the import contained.
-func (r ImportResult) Imported() int {
-	return r.Added + r.Changed + r.Unchanged
+	// Import replaces the content of a table. The keys must be in strictly ascending order.
+	Import(ctx context.Context, table string, opts ImportOptions,
+		entries iter.Seq2[[]byte, []byte]) (ImportResult, error)
 }

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"testing"
 
-	"postraft/cluster"
+	"postraft/cluster/clustererr"
 	"postraft/dict"
 	"postraft/dict/base/testkit"
 	"postraft/fsm"
@@ -174,7 +174,7 @@ func TestNode_ImportOverFails(t *testing.T) {
 							return
 						}
 					}
-				}), want: cluster.ErrRefused},
+				}), want: clustererr.ErrRefused},
 			} {
 				// Of these the context ends in one only.
 				do := patient(t)

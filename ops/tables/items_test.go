@@ -14,12 +14,14 @@ import (
 	"github.com/hashicorp/raft"
 
 	"postraft/cluster"
+	"postraft/cluster/clustererr"
 	"postraft/cluster/clustertest"
 	"postraft/dict"
 	"postraft/dict/base/testkit"
 	"postraft/dict/tablefile"
 	"postraft/fsm"
 	"postraft/ops/tables"
+	"postraft/ops/tables/opresult"
 )
 
 func execute(t testing.TB, n tables.Node, op tables.Operation) tables.Result {
@@ -145,7 +147,7 @@ func TestExpiry_AcrossFailover(t *testing.T) {
 		}
 
 		_, err := on(c.Leader()).Execute(t.Context(), &tables.UndoEntry{Table: "t", Key: []byte("a")}, tables.ExecuteOptions{})
-		if !errors.Is(err, cluster.ErrRefused) {
+		if !errors.Is(err, clustererr.ErrRefused) {
 			t.Errorf("undo of the expiry: %v", err)
 		}
 	})
@@ -165,7 +167,7 @@ func TestItems_OlderNode(t *testing.T) {
 			&tables.WriteEntry{Table: "nets", Key: []byte("192.0.2.1"), Value: []byte("OK")},
 		} {
 			_, err := node.Execute(t.Context(), op, tables.ExecuteOptions{})
-			if !errors.Is(err, tables.ErrUpgradeNeeded) || !strings.Contains(err.Error(), " runs version ") {
+			if !errors.Is(err, opresult.ErrUpgradeNeeded) || !strings.Contains(err.Error(), " runs version ") {
 				t.Errorf("%+v: %v", op, err)
 			}
 		}
@@ -189,7 +191,7 @@ func TestUndoChange_KeepModified(t *testing.T) {
 			execute(t, node, writeOp("b", "later", tables.Details{}))
 
 			_, err := node.Execute(t.Context(), &tables.UndoChange{Index: imported.Index, Guard: allowAll()}, tables.ExecuteOptions{})
-			if !errors.Is(err, tables.ErrChanged) {
+			if !errors.Is(err, opresult.ErrChanged) {
 				t.Errorf("%s: undo of everything: %v", name, err)
 			}
 			undone := execute(t, node, &tables.UndoChange{Index: imported.Index, Guard: allowAll(), KeepModified: true}).Undone

@@ -10,6 +10,7 @@ import (
 	"postraft/fsm"
 	"postraft/fsm/packed"
 	"postraft/ops/tables"
+	"postraft/ops/tables/opresult"
 )
 
 func on(n *clustertest.Node) tables.Node { return tables.Node{Node: n.Node} }
@@ -54,7 +55,7 @@ func tableAt(n *clustertest.Node, table string, index uint64) (*fsm.Table, error
 	}
 	t, ok := n.FSM().History().At(s, table, index)
 	if !ok || t == nil {
-		return nil, tables.ErrForgotten
+		return nil, opresult.ErrForgotten
 	}
 	return t, nil
 }

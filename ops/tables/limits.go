@@ -12,6 +12,7 @@ import (
 	"postraft/fsm"
 	"postraft/fsm/packed"
 	"postraft/ops/tables/changeset"
+	"postraft/ops/tables/opresult"
 )
 
 // This file has the safety limits that are properties of a table or of its settings. None of them adds a condition to the commit,
@@ -95,11 +96,11 @@ func (t *TableChange) CheckContent() error {
 		return nil
 	}
 	if t.limits.empty > 0 {
-		return t.refuseImport(ErrEmptyEntries,
+		return t.refuseImport(opresult.ErrEmptyEntries,
 			"it has new entries with an empty key or value, which make Postfix defer mail: %d", t.limits.empty)
 	}
 	if t.limits.blank {
-		return t.refuseImport(ErrNothing, "the table does not exist, and %v", ErrNothing)
+		return t.refuseImport(opresult.ErrNothing, "the table does not exist, and %v", opresult.ErrNothing)
 	}
 	return nil
 }
@@ -127,7 +128,7 @@ func (t *TableChange) CheckMaxEntries() error {
 	if limit == 0 || int64(t.limits.entriesAfter) <= limit {
 		return nil
 	}
-	return t.refuseImport(ErrMaxEntries,
+	return t.refuseImport(opresult.ErrMaxEntries,
 		"the table would have %d entries, and its max-entries is %d", t.limits.entriesAfter, limit)
 }
 
@@ -145,12 +146,12 @@ func (p *Plan) CheckEmptyAliases() error {
 	if p.result.Replaced.Refused == "" {
 		return nil
 	}
-	return &Refusal{Reason: ErrEmptyAlias, Text: p.result.Replaced.Refused}
+	return &opresult.Refusal{Reason: opresult.ErrEmptyAlias, Text: p.result.Replaced.Refused}
 }
 
 func (t *TableChange) refuseImport(reason error, format string, args ...any) error {
 	cause := fmt.Sprintf(format, args...)
-	refusal := &Refusal{
+	refusal := &opresult.Refusal{
 		Reason: reason,
 		Text:   fmt.Sprintf("import into %s refused: %s", t.Name, cause),
 		Table:  t.Name,
@@ -166,8 +167,8 @@ func removalLimitError(table, excess string, limits *importLimits) error {
 	if limits != nil {
 		subject = cmp.Or(limits.subject, subject)
 	}
-	refusal := &Refusal{
-		Reason: ErrRemovalLimit,
+	refusal := &opresult.Refusal{
+		Reason: opresult.ErrRemovalLimit,
 		Text:   fmt.Sprintf("%s %s refused: it would delete %s", subject, table, excess),
 		Table:  table,
 	}
@@ -203,7 +204,7 @@ func (n Node) CheckRuleMemory(plan *Plan) error {
 		if memory.Limit > 0 && memory.Taken+growth > memory.Limit {
 			text := fmt.Sprintf("these rules would take %s once they are compiled, and do not fit into the tables: %v; nothing was changed; "+
 				"use fewer rules, or raise --max-table-bytes on every node", budget.FormatSize(size), memory)
-			return &Refusal{Reason: dict.ErrFull, Text: text}
+			return &opresult.Refusal{Reason: dict.ErrFull, Text: text}
 		}
 	}
 	return n.checkExcess(plan, growth)
@@ -248,7 +249,7 @@ func (n Node) checkExcess(plan *Plan, growth int64) error {
 	text := fmt.Sprintf("the repeat counts of all regular expressions need another %s instead of at most %s, and do not fit into the tables: "+
 		"%v; nothing was changed; use smaller {repeat counts}, or raise --max-table-bytes on every node",
 		budget.FormatSize(excess), budget.FormatSize(max(allowed, 0)), memory)
-	return &Refusal{Reason: dict.ErrFull, Text: text}
+	return &opresult.Refusal{Reason: dict.ErrFull, Text: text}
 }
 
 // excessOf returns by how many bytes compiled rules exceed the estimate for their entries.

@@ -13,6 +13,7 @@ import (
 	"postraft/dict/base/testkit"
 	"postraft/fsm"
 	"postraft/ops/tables"
+	"postraft/ops/tables/opresult"
 )
 
 // A slot is the permanent or the temporary value of a key, which the manual treats independently.
@@ -236,7 +237,7 @@ func (d *deployment) undo() {
 		}
 	}
 	_, err := attempt(d.Context(), d.node, &tables.UndoChange{Index: d.index, Guard: allowAll()})
-	if hasConflict != errors.Is(err, tables.ErrChanged) {
+	if hasConflict != errors.Is(err, opresult.ErrChanged) {
 		d.Fatalf("the undo returns %v; the model has a conflict: %t", err, hasConflict)
 	}
 	if hasConflict {

@@ -12,6 +12,7 @@ import (
 	"postraft/dict"
 	"postraft/fsm"
 	"postraft/ops/tables/changeset"
+	"postraft/ops/tables/opresult"
 )
 
 // A Precondition is what a caller expects of the tables. It is called with each plan, and returns an ErrChanged unless it holds. It
@@ -43,7 +44,7 @@ func IfEntry(table string, key []byte, accept func(dict.Item) bool) Precondition
 			p.dependOnText(table)
 		}
 		if !accept(changeset.ItemOfKey(current, key)) {
-			return fmt.Errorf("table %s, key %.200q: %w", table, key, ErrChanged)
+			return fmt.Errorf("table %s, key %.200q: %w", table, key, opresult.ErrChanged)
 		}
 		return nil
 	}
@@ -72,7 +73,7 @@ func IfPreview(digest string) Precondition {
 			table.dependOnChanges()
 		}
 		if PreviewDigest(p.Preview()) != digest {
-			return fmt.Errorf("an entry of the preview: %w", ErrChanged)
+			return fmt.Errorf("an entry of the preview: %w", opresult.ErrChanged)
 		}
 		return nil
 	}
@@ -151,5 +152,5 @@ func changedUnless(holds bool, table string) error {
 }
 
 func changedError(table string) error {
-	return fmt.Errorf("table %s: %w", table, ErrChanged)
+	return fmt.Errorf("table %s: %w", table, opresult.ErrChanged)
 }

@@ -8,6 +8,7 @@ import (
 
 	"postraft/dict/base/testkit"
 	"postraft/ops/tables"
+	"postraft/ops/tables/opresult"
 )
 
 // TestIfNoChangeSince_HistoryIsMissing ensures that a change which the history has lost counts as one that matters, so that a slow sync
@@ -36,7 +37,7 @@ func TestIfNoChangeSince_HistoryIsMissing(t *testing.T) {
 		if err := node.FSM().Restore(io.NopCloser(&snapshot)); err != nil {
 			t.Fatal(err)
 		}
-		if err := check(beforeChange); !errors.Is(err, tables.ErrChanged) {
+		if err := check(beforeChange); !errors.Is(err, opresult.ErrChanged) {
 			t.Errorf("after a change that is forgotten: got %v, want ErrChanged", err)
 		}
 		if err := check(afterChange); err != nil {

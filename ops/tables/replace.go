@@ -13,6 +13,7 @@ import (
 	"postraft/dict"
 	"postraft/dict/budget"
 	"postraft/fsm"
+	"postraft/ops/tables/opresult"
 	"postraft/ops/tables/textsearch"
 )
 
@@ -160,7 +161,7 @@ func (op *ReplaceRecipient) plan(p *Plan) error {
 // ifSameChanges is the Precondition for Replacement.IfDigest.
 func (op *ReplaceRecipient) ifSameChanges(p *Plan) error {
 	if op.Request.IfDigest != p.result.Replaced.Digest {
-		return fmt.Errorf("the list of entries with %s: %w", op.Request.Old, ErrChanged)
+		return fmt.Errorf("the list of entries with %s: %w", op.Request.Old, opresult.ErrChanged)
 	}
 	return nil
 }

@@ -13,7 +13,7 @@ import (
 	"fmt"
 	"slices"
 
-	"postraft/cluster"
+	"postraft/cluster/clustererr"
 	"postraft/dict"
 	"postraft/fsm"
 )
@@ -46,7 +46,7 @@ type noChangeUnconfirmedError struct {
 
 func (e noChangeUnconfirmedError) Error() string {
 	text := fmt.Sprintf("no entry had to be changed, but the cluster has not confirmed that (%v)", e.cause)
-	if errors.Is(e.cause, cluster.ErrNoLeader) {
+	if errors.Is(e.cause, clustererr.ErrNoLeader) {
 		return text // The cause says "try again later" already.
 	}
 	return fmt.Sprintf("%s: %v", text, dict.ErrRetry)

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"time"
 
-	"postraft/cluster"
+	"postraft/cluster/clustererr"
 	"postraft/dict"
 	"postraft/fsm"
 	"postraft/ops/tables/changeset"
@@ -92,7 +92,7 @@ func restoredOver(current, previous *fsm.Table, now time.Time) *fsm.Table {
 func (op *RestoreTable) findVersion(p *Plan) (*fsm.Table, error) {
 	if op.Index > p.state.Index {
 		return nil, summarizedError{
-			error: fmt.Errorf("%w: the newest index is %d", cluster.ErrRefused, p.state.Index),
+			error: fmt.Errorf("%w: the newest index is %d", clustererr.ErrRefused, p.state.Index),
 			cause: fmt.Sprintf("there is no change %d yet", op.Index),
 			hint:  "see: postraft history " + op.Table,
 		}

@@ -8,6 +8,7 @@ import (
 	"postraft/dict"
 	"postraft/dict/base/testkit"
 	"postraft/ops/tables"
+	"postraft/ops/tables/opresult"
 )
 
 // TestImport_RemovesAllRules ensures that a shorter text must keep one of the old rules, though perhaps with another action.
@@ -26,15 +27,15 @@ func TestImport_RemovesAllRules(t *testing.T) {
 				want    error
 				isEmpty bool
 			}{
-				{text: "# nothing\n", want: tables.ErrRemovalLimit, isEmpty: true},
-				{text: fmt.Sprintf(format, 99, "REJECT"), want: tables.ErrRemovalLimit},
+				{text: "# nothing\n", want: opresult.ErrRemovalLimit, isEmpty: true},
+				{text: fmt.Sprintf(format, 99, "REJECT"), want: opresult.ErrRemovalLimit},
 				{text: fmt.Sprintf(format, 3, "OK")},
 				{text: fmt.Sprintf(format, 4, "OK")}, // This edits the pattern of the only rule.
 			} {
 				op := importOp(t, "", step.text, options)
 				op.Options.Force = false
 				_, err := attempt(t.Context(), node, op)
-				refusal, isRefused := errors.AsType[*tables.Refusal](err)
+				refusal, isRefused := errors.AsType[*opresult.Refusal](err)
 				if !errors.Is(err, step.want) || isRefused && refusal.IsEmpty != step.isEmpty {
 					t.Errorf("%s, %q: got %#v, want %v", typ, step.text, err, step.want)
 				}

@@ -209,33 +209,6 @@ func (p *Plan) fallbacksToKeep() (map[string]*fsm.Table, error) {
 	return fallbacks, nil
 }
 
-// A RestoredTable describes the effect of a snapshot on one table.
-type RestoredTable struct {
-	Table   string `json:"table"`
-	Added   int    `json:"added"`
-	Changed int    `json:"changed"`
-	Removed int    `json:"removed"`
-	Created bool   `json:"created"` // the table exists only in the snapshot
-	Dropped bool   `json:"dropped"` // the table is not in the snapshot
-
-	// Uncovered is how many of the removed entries are temporary values of keys whose permanent value applies again.
-	Uncovered int `json:"uncovered,omitempty"`
-
-	// PreviousVersion is the version that the counts are based on. It is 0 for a new table.
-	PreviousVersion uint64 `json:"previous_version"`
-
-	// These describe the table before and after the restore. They are zero where it does not exist.
-	PreviousType     string            `json:"previous_type,omitempty"`
-	PreviousSettings fsm.TableSettings `json:"previous_settings,omitzero"`
-	Type             string            `json:"type,omitempty"`
-	Settings         fsm.TableSettings `json:"settings,omitzero"`
-
-	// These say which program writes the table, and so decide how the restore can be undone.
-	Cache        bool `json:"cache,omitempty"`        // a daemon of Postfix keeps its cache in it
-	Fallback     bool `json:"fallback,omitempty"`     // it is a fallback copy, which has no history
-	Synchronized bool `json:"synchronized,omitempty"` // it has a source or a watched file; only an agent sets this
-}
-
 // addRestoredTable adds a table to the plan of a LoadSnapshot. content is nil for a table that is dropped.
 //
 // The commit does not depend on the counts. Postfix writes to its caches all the time, so such a restore might never be committed.

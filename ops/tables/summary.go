@@ -7,7 +7,7 @@ import (
 	"errors"
 	"fmt"
 
-	"postraft/cluster"
+	"postraft/cluster/clustererr"
 	"postraft/dict"
 )
 
@@ -43,13 +43,13 @@ func withKeepModifiedHint(err error) error {
 	return hinted
 }
 
-// refusedError returns a cluster.ErrRefused with a cause, and a hint that may be empty.
+// refusedError returns a clustererr.ErrRefused with a cause, and a hint that may be empty.
 func refusedError(cause, hint string) error {
 	text := cause
 	if hint != "" {
 		text += "; " + hint
 	}
-	return summarizedError{error: fmt.Errorf("%w: %s", cluster.ErrRefused, text), cause: cause, hint: hint}
+	return summarizedError{error: fmt.Errorf("%w: %s", clustererr.ErrRefused, text), cause: cause, hint: hint}
 }
 
 // An invalidError is a dict.ErrBadSource whose text needs no summary, because it says only what is wrong.

@@ -10,6 +10,7 @@ import (
 	"postraft/dict/pattern"
 	"postraft/fsm"
 	"postraft/ops/tables/changeset"
+	"postraft/ops/tables/opresult"
 	"postraft/ops/tables/threeway"
 )
 
@@ -74,7 +75,7 @@ func (op *UndoEntry) plan(p *Plan) error {
 	revert, ok := Revert(earlier, current, p.now)
 	if !ok || revert.IsEmpty() {
 		return summarizedError{
-			error: fmt.Errorf("table %s: %w: %s", op.Table, ErrChanged, p.node.whoChanged(op.Table, op.Key, event.Index)),
+			error: fmt.Errorf("table %s: %w: %s", op.Table, opresult.ErrChanged, p.node.whoChanged(op.Table, op.Key, event.Index)),
 			cause: fmt.Sprintf("the entry was changed again after change %d", event.Index),
 			hint:  "see: postraft history " + op.Table,
 		}
@@ -129,8 +130,8 @@ func (op *UndoEntry) findEvent(p *Plan, table *fsm.Table) (Event, error) {
 		return Event{}, undoExpiryError(event.Index)
 	}
 	if op.Index == 0 && history.Superseded && canUndo(event, table.Item(event.Key).Current().Value) {
-		return Event{}, &Refusal{
-			Reason: ErrNewestEvicted,
+		return Event{}, &opresult.Refusal{
+			Reason: opresult.ErrNewestEvicted,
 			Text:   incompleteHistoryError("the newest change of this key may be", history.Begin).Error(),
 			Table:  op.Table,
 			Index:  event.Index,
@@ -158,9 +159,9 @@ func findChange(history fsm.KeyHistory, index uint64) (Event, error) {
 		}
 	}
 	if history.Begin > 0 && index <= history.Begin {
-		return Event{}, fmt.Errorf("%w; it is complete only after index %d", ErrNoChange, history.Begin)
+		return Event{}, fmt.Errorf("%w; it is complete only after index %d", opresult.ErrNoChange, history.Begin)
 	}
-	return Event{}, ErrNoChange
+	return Event{}, opresult.ErrNoChange
 }
 
 // whoChanged describes the last change of an entry that is known to have changed since index.

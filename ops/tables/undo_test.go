@@ -15,6 +15,7 @@ import (
 	"postraft/dict/pattern"
 	"postraft/fsm"
 	"postraft/ops/tables"
+	"postraft/ops/tables/opresult"
 )
 
 // largeLists returns count entries of 200 KB. The values of the first changed ones begin with tag.
@@ -113,7 +114,7 @@ func TestUndo_AfterHeavyWriter(t *testing.T) {
 		_, restoreErr := attempt(t.Context(), n, &tables.RestoreTable{Table: "t", Index: evicted})
 		watchErr := n.Watch(t.Context(), "t", &replaced, nil, noChange)
 		for what, err := range map[string]error{"undo": undoErr, "undo by index": stepErr, "restore": restoreErr, "watch": watchErr} {
-			if !errors.Is(err, tables.ErrForgotten) || !strings.Contains(err.Error(), reach) {
+			if !errors.Is(err, opresult.ErrForgotten) || !strings.Contains(err.Error(), reach) {
 				t.Errorf("%s in the gap: %v, want %s", what, err, reach)
 			}
 		}
@@ -201,7 +202,7 @@ func TestUndoChange_RecreatedWithOtherType(t *testing.T) {
 		execute(t, node, importOp(t, "", "/new/ REJECT\n", tables.ImportOptions{Type: dict.TypePCRE}))
 
 		_, err := node.Execute(t.Context(), &tables.UndoChange{Index: imported.Index, Guard: allowAll()}, tables.ExecuteOptions{})
-		if typ := currentTable(node).Type; !errors.Is(err, tables.ErrChanged) || typ != dict.TypePCRE {
+		if typ := currentTable(node).Type; !errors.Is(err, opresult.ErrChanged) || typ != dict.TypePCRE {
 			t.Errorf("the undo returned %v and left a table of type %s, want ErrChanged and pcre", err, typ)
 		}
 	})

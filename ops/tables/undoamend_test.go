@@ -8,6 +8,7 @@ import (
 	"postraft/fsm"
 	"postraft/ops/opstest"
 	"postraft/ops/tables"
+	"postraft/ops/tables/opresult"
 )
 
 // TestUndo_Amend ensures that both kinds of undo revert a later change that an Amender counts as part of the undone one.
@@ -32,7 +33,7 @@ func TestUndo_Amend(t *testing.T) {
 	} {
 		index := put("first")
 		put("corrected")
-		if _, err := attempt(t.Context(), node, newUndo(index, nil)); !errors.Is(err, tables.ErrChanged) {
+		if _, err := attempt(t.Context(), node, newUndo(index, nil)); !errors.Is(err, opresult.ErrChanged) {
 			t.Errorf("%s without an Amender: %v", name, err)
 		}
 		execute(t, node, newUndo(index, takeAll))

@@ -7,6 +7,7 @@ import (
 
 	"postraft/dict"
 	"postraft/fsm"
+	"postraft/ops/tables/opresult"
 	"postraft/ops/tables/threeway"
 )
 
@@ -125,7 +126,8 @@ func (op *UndoChange) planParts(p *Plan, parts []tablePart) error {
 	}
 	if undone.Entries == 0 && undone.Kept > 0 {
 		return summarizedError{
-			error: fmt.Errorf("nothing is left to undo of change %d, because each of its entries is different now: %w", op.Index, ErrChanged),
+			error: fmt.Errorf("nothing is left to undo of change %d, because each of its entries is different now: %w",
+				op.Index, opresult.ErrChanged),
 			cause: fmt.Sprintf("each entry of change %d was changed again", op.Index),
 		}
 	}
@@ -152,7 +154,7 @@ func (op *UndoChange) prepareUndo(p *Plan, part tablePart) (tableUndo, Undone, e
 // adviseKeepModified adds the remedy to the error about a part, if KeepModified would avoid that error.
 func (op *UndoChange) adviseKeepModified(part tablePart, err error) error {
 	_, isAboutEntry := errors.AsType[entryChangedError](err)
-	isLaterChange := errors.Is(err, ErrChanged) || errors.Is(err, dict.ErrNoTable)
+	isLaterChange := errors.Is(err, opresult.ErrChanged) || errors.Is(err, dict.ErrNoTable)
 	if isAboutEntry || isLaterChange && part.isMergeable() {
 		return withKeepModifiedHint(err)
 	}
@@ -160,7 +162,7 @@ func (op *UndoChange) adviseKeepModified(part tablePart, err error) error {
 }
 
 func (op *UndoChange) refuse(reason error, table, why string) error {
-	return &Refusal{
+	return &opresult.Refusal{
 		Reason: reason,
 		Text:   fmt.Sprintf("change %d cannot be undone, because %s", op.Index, why),
 		Table:  table,
@@ -195,7 +197,7 @@ func (op *UndoChange) findParts(n Node, state *fsm.State) ([]tablePart, error) {
 		return nil, incompleteHistoryError(subject, completeAfter)
 	}
 	return nil, summarizedError{
-		error: fmt.Errorf("%s %w", subject, ErrForgotten),
+		error: fmt.Errorf("%s %w", subject, opresult.ErrForgotten),
 		cause: fmt.Sprintf("this node's history has no change %d", op.Index),
 		hint:  "see: postraft history",
 	}
@@ -259,7 +261,7 @@ func (op *UndoChange) authorize(reverted []tablePart, skipped []string, renamed 
 func (op *UndoChange) checkHistory(p *Plan, parts []tablePart) error {
 	first := parts[0].records[0]
 	if first.Way == fsm.WayRename {
-		return op.refuse(ErrUndoRename, "", "it renamed a table")
+		return op.refuse(opresult.ErrUndoRename, "", "it renamed a table")
 	}
 	if first.EndsTemporary() {
 		return undoExpiryError(op.Index)
@@ -297,8 +299,8 @@ func (op *UndoChange) resultEvictedError(part tablePart) error {
 	if part.before == nil {
 		return err
 	}
-	return &Refusal{
-		Reason: ErrResultEvicted,
+	return &opresult.Refusal{
+		Reason: opresult.ErrResultEvicted,
 		Text:   err.Error(),
 		Table:  part.name,
 		Index:  part.before.Version,
@@ -352,7 +354,7 @@ func (op *UndoChange) mayKeep(part tablePart) bool {
 
 func (op *UndoChange) modifiedAgainError(p *Plan, table string, key []byte) error {
 	return entryChangedError{summarizedError: summarizedError{
-		error: fmt.Errorf("table %s, key %q: %w: %s", table, key, ErrChanged, p.node.whoChanged(table, key, op.Index)),
+		error: fmt.Errorf("table %s, key %q: %w: %s", table, key, opresult.ErrChanged, p.node.whoChanged(table, key, op.Index)),
 		cause: fmt.Sprintf("the entry %q in %s was changed again after change %d", key, table, op.Index),
 		hint:  "see: postraft history " + table,
 	}}
@@ -364,11 +366,11 @@ func (op *UndoChange) checkStructuralPart(part tablePart) error {
 	}
 	if part.kind == createdTable && !part.promisesOneUndo() {
 		// Postfix would defer mail without the table, and bounce it with an empty one.
-		return op.refuse(ErrUndoCreate, part.name, "it created table "+part.name)
+		return op.refuse(opresult.ErrUndoCreate, part.name, "it created table "+part.name)
 	}
 	if part.isModifiedSince() {
 		return summarizedError{
-			error: fmt.Errorf("table %s: %w", part.name, ErrChanged),
+			error: fmt.Errorf("table %s: %w", part.name, opresult.ErrChanged),
 			cause: fmt.Sprintf("table %s was changed again after change %d", part.name, op.Index),
 			hint:  "see: postraft history " + part.name,
 		}

@@ -12,6 +12,7 @@ import (
 	"postraft/dict/base/testkit"
 	"postraft/fsm"
 	"postraft/ops/tables"
+	"postraft/ops/tables/opresult"
 )
 
 // run carries out steps on the table t. A step is "put KEY VALUE", "ban KEY VALUE", "delete KEY", "undo KEY", "drop", "create TYPE",
@@ -163,7 +164,7 @@ func TestUndoRestore_KeepModified(t *testing.T) {
 				s.run(test.later, index-1)
 
 				_, err := s.Execute(t.Context(), &tables.UndoChange{Index: index, Guard: allowAll()}, tables.ExecuteOptions{DryRun: true})
-				isRefused := errors.Is(err, tables.ErrChanged) || errors.Is(err, dict.ErrNoTable)
+				isRefused := errors.Is(err, opresult.ErrChanged) || errors.Is(err, dict.ErrNoTable)
 				if isRefused == test.needsNoFlag || err != nil && !strings.Contains(err.Error(), "--keep-modified") {
 					t.Errorf("an undo without the flag returns %v", err)
 				}

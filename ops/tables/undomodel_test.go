@@ -16,7 +16,7 @@ import (
 	"testing"
 	"time"
 
-	"postraft/cluster"
+	"postraft/cluster/clustererr"
 	"postraft/dict/base/testkit"
 	"postraft/ops/tables"
 )
@@ -57,7 +57,7 @@ func (s *modelSite) undoAndCheck(restoreIndex uint64) {
 	beforeUndo := s.readTables()
 	undo := &tables.UndoChange{Index: restoreIndex, Guard: allowAll(), KeepModified: true}
 	result, err := attempt(s.t.Context(), s.Node, undo)
-	if errors.Is(err, cluster.ErrRefused) && !s.hasRestoredAnything() {
+	if errors.Is(err, clustererr.ErrRefused) && !s.hasRestoredAnything() {
 		return // There is nothing to undo.
 	}
 	if err != nil {

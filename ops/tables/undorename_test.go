@@ -19,6 +19,7 @@ import (
 	"postraft/dict/base/testkit"
 	"postraft/fsm"
 	"postraft/ops/tables"
+	"postraft/ops/tables/opresult"
 )
 
 // rename renames tables. For example, "b>c a>b" renames b to c, and then a to b.
@@ -80,7 +81,7 @@ func TestUndoRestore_Renamed(t *testing.T) {
 				s.rename(test.beforeUndo)
 
 				_, err := s.Execute(t.Context(), &tables.UndoChange{Index: index, Guard: allowAll()}, tables.ExecuteOptions{DryRun: true})
-				isAdvised := errors.Is(err, tables.ErrForgotten) && strings.Contains(err.Error(), "--keep-modified")
+				isAdvised := errors.Is(err, opresult.ErrForgotten) && strings.Contains(err.Error(), "--keep-modified")
 				isOtherError := err != nil && !isAdvised
 				if isAdvised != test.needsFlag || isOtherError {
 					t.Errorf("an undo without the flag returns %v", err)
@@ -189,7 +190,7 @@ func TestUndoRestore_EvictedPart(t *testing.T) {
 		}
 
 		undo := &tables.UndoChange{Index: index, Guard: allowAll(), KeepModified: true}
-		if _, err := attempt(t.Context(), s.Node, undo); !errors.Is(err, tables.ErrForgotten) {
+		if _, err := attempt(t.Context(), s.Node, undo); !errors.Is(err, opresult.ErrForgotten) {
 			t.Errorf("got %v, want a refusal", err)
 		}
 	})

@@ -11,6 +11,7 @@ import (
 	"postraft/dict/base/testkit"
 	"postraft/fsm"
 	"postraft/ops/tables"
+	"postraft/ops/tables/opresult"
 )
 
 // A restoreSite is a node whose tables a test saves, changes and restores.
@@ -203,7 +204,7 @@ func TestUndoRestore_KeepsWorkOfPeople(t *testing.T) {
 			s.write(fsm.WayCommand, edited, "k", "later")
 
 			_, err := attempt(t.Context(), s.Node, &tables.UndoChange{Index: restored.Index, Guard: allowAll()})
-			if !errors.Is(err, tables.ErrChanged) {
+			if !errors.Is(err, opresult.ErrChanged) {
 				t.Errorf("after an edit of %s: got %v, want ErrChanged", edited, err)
 			}
 		})

@@ -12,11 +12,13 @@ import (
 	"testing"
 
 	"postraft/cluster"
+	"postraft/cluster/clustererr"
 	"postraft/cluster/clustertest"
 	"postraft/dict"
 	"postraft/dict/base/testkit"
 	"postraft/fsm"
 	"postraft/ops/tables"
+	"postraft/ops/tables/opresult"
 )
 
 var errEnough = errors.New("enough")
@@ -234,10 +236,10 @@ func TestNode_RestoreVersion(t *testing.T) {
 		if want := []string{"goes >1 false", "goes 1> false", "goes >1 true"}; !slices.Equal(seen, want) {
 			t.Errorf("history %q, want %q", seen, want)
 		}
-		if _, err := attempt(t.Context(), on(n), &tables.RestoreTable{Table: "t", Index: 1}); !errors.Is(err, cluster.ErrRefused) {
+		if _, err := attempt(t.Context(), on(n), &tables.RestoreTable{Table: "t", Index: 1}); !errors.Is(err, clustererr.ErrRefused) {
 			t.Errorf("a version before the table: %v", err)
 		}
-		if _, err := attempt(t.Context(), on(n), &tables.RestoreTable{Table: "t", Index: 1 << 40}); !errors.Is(err, cluster.ErrRefused) {
+		if _, err := attempt(t.Context(), on(n), &tables.RestoreTable{Table: "t", Index: 1 << 40}); !errors.Is(err, clustererr.ErrRefused) {
 			t.Errorf("a version to come: %v", err)
 		}
 	})
@@ -259,10 +261,10 @@ func TestNode_HistoryForgets(t *testing.T) {
 		for i := range 100 { // 20 MB, and as much again of old values
 			n.Put("t", "k", fmt.Sprint(i, string(value)))
 		}
-		if _, err := attempt(t.Context(), on(n), &tables.RestoreTable{Table: "t", Index: version}); !errors.Is(err, tables.ErrForgotten) {
+		if _, err := attempt(t.Context(), on(n), &tables.RestoreTable{Table: "t", Index: version}); !errors.Is(err, opresult.ErrForgotten) {
 			t.Errorf("restored: %v", err)
 		}
-		if err := on(n).Watch(t.Context(), "t", &version, nil, noChange); !errors.Is(err, tables.ErrForgotten) {
+		if err := on(n).Watch(t.Context(), "t", &version, nil, noChange); !errors.Is(err, opresult.ErrForgotten) {
 			t.Errorf("watched: %v", err)
 		}
 		h, err := on(n).History("t", []byte("k"))
@@ -335,7 +337,7 @@ func TestNode_OlderNode(t *testing.T) {
 		older.Create("t")
 		for _, n := range c.Nodes {
 			err := alter(t.Context(), on(n), &fsm.Create{Table: "networks", Type: "cidr"})
-			if !errors.Is(err, cluster.ErrRefused) || !strings.Contains(err.Error(), "n2 runs version 0.1, which does not support "+
+			if !errors.Is(err, clustererr.ErrRefused) || !strings.Contains(err.Error(), "n2 runs version 0.1, which does not support "+
 				"this command") {
 				t.Errorf("%s: a table that n2 cannot keep: %v", n.Config.Name, err)
 			}

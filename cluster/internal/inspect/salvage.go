@@ -10,6 +10,7 @@ import (
 
 	"postraft/cluster/internal/consensus"
 	"postraft/cluster/internal/diskread"
+	"postraft/cluster/internal/raftfsm"
 	"postraft/cluster/internal/snapdir"
 	"postraft/cluster/store"
 	"postraft/fsm"

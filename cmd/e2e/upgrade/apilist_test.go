@@ -22,7 +22,7 @@ type apiList struct {
 	lines   map[string]bool
 	visited map[string]bool // the names of the types that have their lines
 
-	// publicAliases has the alias under which another module can name a type of an internal package.
+	// publicAliases has the alias under which another module names a type. See isPublicName.
 	publicAliases map[*types.TypeName]*types.TypeName
 }
 
@@ -38,12 +38,19 @@ func newAPIList(packages map[string]*types.Package) *apiList {
 			if !isAlias || !alias.Obj().Exported() || isInternal(pkg) {
 				continue
 			}
-			if target, isNamed := alias.Rhs().(*types.Named); isNamed && isInternal(target.Obj().Pkg()) {
+			if target, isNamed := alias.Rhs().(*types.Named); isNamed && isPublicName(alias.Obj(), target.Obj()) {
 				l.publicAliases[target.Obj()] = alias.Obj()
 			}
 		}
 	}
 	return l
+}
+
+// isPublicName reports whether another module knows a type by an alias. That is so if the type is in an internal package, or has moved
+// under the same name to a package below that of the alias, as tables.Drift has to opresult.Drift.
+func isPublicName(alias, target *types.TypeName) bool {
+	hasMoved := alias.Name() == target.Name() && strings.HasPrefix(target.Pkg().Path(), alias.Pkg().Path()+"/")
+	return hasMoved || isInternal(target.Pkg())
 }
 
 func isInternal(pkg *types.Package) bool {

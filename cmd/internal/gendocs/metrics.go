@@ -11,11 +11,12 @@ import (
 	"time"
 
 	"postraft/cluster"
+	"postraft/cluster/nodestatus"
 	"postraft/dict"
 	"postraft/fsm"
 	"postraft/ops/api"
 	"postraft/ops/server/monitor"
-	"postraft/proxy"
+	"postraft/proxy/proxystats"
 )
 
 // updateMetrics returns metrics.md with a current table of the agent's own metrics, in alphabetical order.
@@ -51,9 +52,9 @@ func (exampleAgent) Members(context.Context) ([]cluster.Member, error) {
 
 func (exampleAgent) Status() api.Status {
 	cache := fsm.TableInfo{Settings: fsm.TableSettings{Settings: dict.Settings{MaxEntries: 1}}}
-	service := proxy.ServiceCounts{Tables: []proxy.TableCounts{{}}}
+	service := proxystats.ServiceCounts{Tables: []proxystats.TableCounts{{}}}
 	return api.Status{
-		Status: cluster.Status{
+		Status: nodestatus.Status{
 			Events:       map[string]uint64{"election": 1},
 			Certificate:  time.Now(),
 			Tables:       []fsm.TableInfo{cache},
@@ -64,6 +65,6 @@ func (exampleAgent) Status() api.Status {
 		Missing:     []string{"virtual"},
 		StaleTables: []api.StaleTable{{}},
 		Fallbacks:   []api.FallbackState{{}},
-		Proxymap:    proxy.Counts{Services: []proxy.ServiceCounts{service}},
+		Proxymap:    proxystats.Counts{Services: []proxystats.ServiceCounts{service}},
 	}
 }

@@ -19,6 +19,7 @@ import (
 	"postraft/ops/service"
 	"postraft/ops/service/auth"
 	"postraft/ops/tables"
+	"postraft/ops/tables/opresult"
 )
 
 // overrides lists the safeguards that a write skips. The zero value, which skips none, is for an unattended merge.
@@ -62,7 +63,7 @@ func addsFirstCommand(merge *adoptedfile.Merge) bool {
 
 // describeFailure returns the cause of a failed write, without the advice that a refusal has for a command.
 func describeFailure(err error) string {
-	if refusal, isRefusal := errors.AsType[*tables.Refusal](err); isRefusal {
+	if refusal, isRefusal := errors.AsType[*opresult.Refusal](err); isRefusal {
 		return refusal.Text
 	}
 	return api.Classify(err).Text

@@ -13,6 +13,7 @@ import (
 	"strings"
 
 	"postraft/cluster"
+	"postraft/cluster/clustererr"
 	"postraft/cluster/store"
 	"postraft/ops/agent/config"
 	"postraft/ops/api"
@@ -56,7 +57,7 @@ func lastKnownVoters(node cluster.Config) ([]string, error) {
 	case errors.Is(err, cluster.ErrInUse):
 		// The mark would discard the data at the next restart of that agent, when nobody expects it.
 		return nil, config.Errorf("%v", err).Advise("nothing was changed; stop the agent first")
-	case errors.Is(err, cluster.ErrNoState), errors.Is(err, cluster.ErrRefused):
+	case errors.Is(err, cluster.ErrNoState), errors.Is(err, clustererr.ErrRefused):
 		return nil, nil
 	default:
 		// Damage is the usual reason for a reset. In a cluster as small as those at risk, every member normally votes.

@@ -8,6 +8,7 @@ import (
 	"sync"
 
 	"postraft/cluster"
+	"postraft/cluster/clustererr"
 	"postraft/dict"
 	"postraft/fsm"
 	"postraft/ops/api"
@@ -159,7 +160,7 @@ func (r *Reviewer) checkHost(ctx context.Context, server cluster.Server) (api.Re
 	case server.ID == r.config.Node.ID():
 		return r.checkOwnHost(ctx)
 	case !server.IsAlive:
-		return api.Review{}, cluster.ErrNoMember
+		return api.Review{}, clustererr.ErrNoMember
 	default:
 		return r.config.Site.AskForAudit(ctx, server.ID)
 	}

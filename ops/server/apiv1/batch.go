@@ -83,7 +83,7 @@ func parseChange(change api.BatchChange, now time.Time) (tables.Edit, error) {
 		edit.Value = fsm.ToBytes(change.Value, change.ValueBase64)
 	}
 
-	edit.Details, err = api.EntryDetails{Note: change.Note, Expires: change.Expires}.Parse(now)
+	edit.Details, err = parseDetailsAt(api.EntryDetails{Note: change.Note, Expires: change.Expires}, now)
 	if err != nil {
 		return tables.Edit{}, err
 	}

@@ -3,6 +3,7 @@ package apiv1
 import (
 	"net/http"
 	"strconv"
+	"time"
 
 	"postraft/dict"
 	"postraft/fsm"
@@ -164,7 +165,24 @@ func parseDetails(r *gate.Request, details api.EntryDetails) (tables.Details, er
 			return tables.Details{}, err
 		}
 	}
-	return details.Parse(r.Session.Now())
+	return parseDetailsAt(details, r.Session.Now())
+}
+
+// parseDetailsAt validates the optional fields of an entry, and returns them for the write path.
+func parseDetailsAt(fields api.EntryDetails, now time.Time) (tables.Details, error) {
+	var details tables.Details
+	if fields.Note != nil {
+		details.Note = new(dict.CleanNote(*fields.Note))
+	}
+	if fields.Expires == "" {
+		return details, nil
+	}
+	var err error
+	details.Expires, err = dict.ParseExpiry(fields.Expires, now)
+	if err != nil {
+		return tables.Details{}, api.Errorf(api.Usage, "%v", err)
+	}
+	return details, nil
 }
 
 // deleteEntry deletes one entry, or only its temporary value. A missing entry is an error, unless a precondition has allowed for that.

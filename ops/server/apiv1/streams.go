@@ -11,6 +11,7 @@ import (
 	"postraft/dict/base/wait"
 	"postraft/fsm/packed"
 	"postraft/ops/api"
+	"postraft/ops/api/stepstream"
 	"postraft/ops/host/task"
 	"postraft/ops/server/gate"
 	"postraft/ops/service"
@@ -56,7 +57,7 @@ func watchTable(r *gate.Request) error {
 	return nil
 }
 
-// streamSteps streams the steps with which another cluster copies a table; see api.WriteStepAfter. The stream ends
+// streamSteps streams the steps with which another cluster copies a table; see stepstream.WriteStepAfter. The stream ends
 // without an explanation when this node is stale or the token is no longer valid. The client learns the reason
 // from its next request.
 func streamSteps(r *gate.Request) error {
@@ -92,7 +93,7 @@ func streamSteps(r *gate.Request) error {
 			sentStale = step.Stale
 			lastSent = time.Now()
 		}
-		wait.Sleep(ctx, api.StepInterval)
+		wait.Sleep(ctx, stepstream.StepInterval)
 		if ctx.Err() != nil {
 			return nil
 		}
@@ -115,7 +116,7 @@ func NextStep(r *gate.Request, source StepSource) (tables.Step, error) {
 
 // WriteStep sends a step, without the temporary entries that the client has already.
 func WriteStep(r *gate.Request, step tables.Step, sentTemporary *packed.Table) error {
-	if err := api.WriteStepAfter(r.Writer, step, sentTemporary); err != nil {
+	if err := stepstream.WriteStepAfter(r.Writer, step, sentTemporary); err != nil {
 		return err
 	}
 	return r.Flush()

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"postraft/dict/base/testkit"
-	"postraft/ops/api"
+	"postraft/ops/api/stepstream"
 	"postraft/ops/opstest"
 	"postraft/ops/server/apiv1"
 	"postraft/ops/server/gate"
@@ -45,7 +45,7 @@ func TestSteps_SlowWork(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer resp.Body.Close()
-	got, err := api.NewStepReader(resp.Body).Next()
+	got, err := stepstream.NewStepReader(resp.Body).Next()
 	if err != nil || got.Put.Digest() != sent.Put.Digest() {
 		t.Errorf("%+v, %v", got, err)
 	}

@@ -6,7 +6,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/collectors"
 
-	"postraft/proxy"
+	"postraft/proxy/proxystats"
 )
 
 // metricPrefix starts the name of every metric of the agent.
@@ -87,7 +87,7 @@ func (w metricWriter) counter(name, help string, count uint64, labels ...label) 
 	w.ch <- prometheus.MustNewConstMetric(newDesc(name, help, labels), prometheus.CounterValue, float64(count))
 }
 
-func (w metricWriter) histogram(name, help string, latency proxy.Latency) {
+func (w metricWriter) histogram(name, help string, latency proxystats.Latency) {
 	w.ch <- prometheus.MustNewConstHistogram(newDesc(name, help, nil), latency.Count, latency.Sum.Seconds(), latency.Buckets)
 }
 

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"postraft/ops/api"
-	"postraft/proxy"
+	"postraft/proxy/proxystats"
 )
 
 // This file declares each metric of the agent once. Their names and labels are a public interface, and "make docs" copies
@@ -141,7 +141,7 @@ func writeTableMetrics(w metricWriter, status api.Status) {
 	}
 }
 
-func writeProxymapMetrics(w metricWriter, counts proxy.Counts) {
+func writeProxymapMetrics(w metricWriter, counts proxystats.Counts) {
 	w.histogram("lookup_duration_seconds", "Time from the arrival of a lookup to its reply.", counts.Lookup)
 	w.histogram("write_duration_seconds", "Time from the arrival of an update or delete to its reply.", counts.Write)
 
@@ -167,11 +167,11 @@ func writeProxymapMetrics(w metricWriter, counts proxy.Counts) {
 	}
 }
 
-func writeRequestMetrics(w metricWriter, serviceLabel label, table proxy.TableCounts) {
+func writeRequestMetrics(w metricWriter, serviceLabel label, table proxystats.TableCounts) {
 	tableLabel := label{"table", table.Name}
 
 	// okName and noKeyName are the label values for the statuses OK and NOKEY. An empty one omits the sample.
-	writeResults := func(name, help string, results proxy.Results, okName, noKeyName string) {
+	writeResults := func(name, help string, results proxystats.Results, okName, noKeyName string) {
 		w.counter(name, help, results.OK, serviceLabel, tableLabel, label{"result", okName})
 		if noKeyName != "" {
 			w.counter(name, help, results.NoKey, serviceLabel, tableLabel, label{"result", noKeyName})

@@ -18,11 +18,12 @@ import (
 	"github.com/prometheus/client_golang/prometheus/testutil/promlint"
 
 	"postraft/cluster"
+	"postraft/cluster/nodestatus"
 	"postraft/dict/base/testkit"
 	"postraft/fsm"
 	"postraft/ops/api"
 	"postraft/ops/server/monitor"
-	"postraft/proxy"
+	"postraft/proxy/proxystats"
 )
 
 // fake is an agent that says what it is told to.
@@ -39,7 +40,7 @@ func (f *fake) Members(context.Context) ([]cluster.Member, error) { return f.mem
 func well() *fake {
 	return &fake{
 		status: api.Status{
-			Status: cluster.Status{
+			Status: nodestatus.Status{
 				Events: map[string]uint64{"election": 2},
 				Name:   "n1", State: "follower", Role: "voter", Leader: "n2", Term: 3, AppliedIndex: 10, CommitIndex: 10, LastLogIndex: 11,
 				Ready: true, Voters: []string{"n1", "n2", "n3"}, VotersWanted: 3, Alive: []string{"n1", "n2"}, Failed: []string{"n3"},
@@ -47,9 +48,9 @@ func well() *fake {
 				Tables: []fsm.TableInfo{{Name: "virtual", Type: "hash", Entries: 4, Bytes: 144, Version: 9}},
 			},
 			Snapshots: &api.SnapshotState{Saved: 3, Failed: 1, Every: time.Hour, Current: time.Unix(1e9, 0)},
-			Proxymap: proxy.Counts{Services: []proxy.ServiceCounts{{Name: "proxymap", Open: 2, Connections: 7, Tables: []proxy.TableCounts{
-				{Name: "virtual", Lookups: proxy.Results{OK: 5, NoKey: 6, Retry: 7, Config: 8}, Denied: 9},
-			}}}, Lookup: proxy.Latency{Buckets: map[float64]uint64{0.001: 20, 0.1: 26}, Count: 26, Sum: time.Second}},
+			Proxymap: proxystats.Counts{Services: []proxystats.ServiceCounts{{Name: "proxymap", Open: 2, Connections: 7, Tables: []proxystats.TableCounts{
+				{Name: "virtual", Lookups: proxystats.Results{OK: 5, NoKey: 6, Retry: 7, Config: 8}, Denied: 9},
+			}}}, Lookup: proxystats.Latency{Buckets: map[float64]uint64{0.001: 20, 0.1: 26}, Count: 26, Sum: time.Second}},
 		},
 		members: []cluster.Member{{Name: "n1", Role: "voter", Alive: "alive", AppliedIndex: 10},
 			{Name: "n3", Role: "voter", Alive: "failed"}},

@@ -54,7 +54,7 @@ func (m *Manager) warnOfMissingTables(status *api.Status, instance *mta.Instance
 			continue // This is a cache, which Postfix creates with its first write.
 		}
 		if table := instance.RaftTable(use.Table); table != "" {
-			status.AddNeededTable(m.node, table)
+			status.AddNeededTable(m.node.FSM(), table)
 		}
 	}
 }

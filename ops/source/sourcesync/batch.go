@@ -13,6 +13,7 @@ import (
 	"postraft/ops/service"
 	"postraft/ops/source"
 	"postraft/ops/tables"
+	"postraft/ops/tables/opresult"
 )
 
 // runOnce takes the steps of a batch. Each adds its findings to the syncState of a table, and reads only those of the earlier steps:
@@ -110,7 +111,7 @@ func (b *batch) run(ctx context.Context) {
 	}
 	defer unlock()
 
-	isConflict := func(t *tableSync) bool { return errors.Is(t.err, tables.ErrChanged) }
+	isConflict := func(t *tableSync) bool { return errors.Is(t.err, opresult.ErrChanged) }
 	for range maxSyncAttempts {
 		b.runOnce(ctx)
 		if !slices.ContainsFunc(b.tables, isConflict) {

@@ -10,6 +10,7 @@ import (
 	"postraft/ops/service"
 	"postraft/ops/service/auth"
 	"postraft/ops/tables"
+	"postraft/ops/tables/opresult"
 )
 
 // This file commits a batch. Its tables change atomically, so no lookup sees two moments of a database. If a guard refuses that change, the
@@ -97,7 +98,7 @@ func (b *batch) submitJointly(ctx context.Context, joint []*tableSync) (service.
 
 // isRefusedByGuard reports whether an import has failed for its content, rather than for the state of the cluster.
 func isRefusedByGuard(err error) bool {
-	if err == nil || errors.Is(err, tables.ErrChanged) {
+	if err == nil || errors.Is(err, opresult.ErrChanged) {
 		return false
 	}
 	return slices.Contains([]api.Kind{api.BadData, api.Refused, api.Full}, api.Classify(err).Kind)

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"postraft/cluster"
+	"postraft/cluster/clustererr"
 	"postraft/cluster/peer"
 	"postraft/ops/api"
 	"postraft/ops/service"
@@ -56,7 +57,7 @@ type syncStatus struct {
 // forward lets the reader synchronize a table.
 func (c *Coordinator) forward(ctx context.Context, reader cluster.Server, request syncRequest, rows *atomic.Int64) (service.Result, error) {
 	answered, err := c.ask(ctx, reader.ID, question{Start: &request})
-	if errors.Is(err, peer.ErrNotDone) || errors.Is(err, cluster.ErrRefused) {
+	if errors.Is(err, peer.ErrNotDone) || errors.Is(err, clustererr.ErrRefused) {
 		return service.Result{}, errNotForwarded
 	}
 	for err == nil && answered.Sync.Result == nil && answered.Sync.Error == nil {

@@ -9,6 +9,7 @@ import (
 	"postraft/ops/service"
 	"postraft/ops/source"
 	"postraft/ops/tables"
+	"postraft/ops/tables/opresult"
 )
 
 // Sync implements service.Sources. The reader of the source does the work, so the result does not depend on this node. If no reader can be
@@ -140,7 +141,7 @@ func (s *Syncer) syncRemoteTable(ctx context.Context, svc *service.Service, src 
 	requested := newTableSync(src, opts)
 	for range maxSyncAttempts {
 		requested.result, requested.err = replicator.syncOnce(ctx, opts)
-		if !errors.Is(requested.err, tables.ErrChanged) {
+		if !errors.Is(requested.err, opresult.ErrChanged) {
 			break
 		}
 	}

@@ -14,10 +14,12 @@ import (
 	"postraft/fsm"
 	"postraft/fsm/packed"
 	"postraft/ops/api"
+	"postraft/ops/api/stepstream"
 	"postraft/ops/service"
 	"postraft/ops/service/auth"
 	"postraft/ops/source"
 	"postraft/ops/tables"
+	"postraft/ops/tables/opresult"
 )
 
 // Pauses between two connections to another cluster.
@@ -29,7 +31,7 @@ const (
 
 // maxBacklog is how far the replicator may fall behind the stream before it reconnects. A new connection
 // delivers all pending changes as a single step.
-const maxBacklog = 3 * api.StepInterval
+const maxBacklog = 3 * stepstream.StepInterval
 
 // clockTolerance is how far the clocks of two clusters may seem to differ before expiries are corrected for it. The time that a step
 // takes to arrive looks like such a difference.
@@ -77,7 +79,7 @@ func (c *replicator) run(ctx context.Context, newReporter func() stepReporter) {
 		switch {
 		case ctx.Err() != nil:
 			return
-		case err == nil || errors.Is(err, tables.ErrChanged):
+		case err == nil || errors.Is(err, opresult.ErrChanged):
 			pause = minReconnectPause
 		case api.HasKind(err, api.Retry):
 			pause = min(2*pause, maxPauseAfterRetry)
@@ -102,7 +104,7 @@ func (c *replicator) newFollowHandler(report stepReporter) stepHandler {
 
 		// The first step may be a whole table, so its duration says nothing about keeping up.
 		if !isFirstStep {
-			backlog = max(0, backlog+took-api.StepInterval)
+			backlog = max(0, backlog+took-stepstream.StepInterval)
 		}
 		isFirstStep = false
 		if backlog > maxBacklog {
@@ -126,7 +128,7 @@ func (c *replicator) syncOnce(ctx context.Context, opts tables.ImportOptions) (s
 }
 
 // connect applies the steps of the first relay that sends any, until handle returns false or the connection
-// ends. The error is tables.ErrChanged if somebody else has changed the table meanwhile.
+// ends. The error is opresult.ErrChanged if somebody else has changed the table meanwhile.
 func (c *replicator) connect(ctx context.Context, opts tables.ImportOptions, handle stepHandler) error {
 	remote, err := runAbandonable(ctx, &c.syncer.reads, c.table.Table, c.table.Source.Remote)
 	if err != nil {

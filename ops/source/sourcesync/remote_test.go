@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"postraft/fsm"
-	"postraft/ops/api"
+	"postraft/ops/api/stepstream"
 	"postraft/ops/opstest"
 	"postraft/ops/service"
 	"postraft/ops/service/auth"
@@ -25,8 +25,8 @@ func TestSteps_ForcedEntries(t *testing.T) {
 			return err
 		}
 		var wire bytes.Buffer
-		api.WriteStepAfter(&wire, step, nil)
-		if step, err = api.NewStepReader(&wire).Next(); err != nil {
+		stepstream.WriteStepAfter(&wire, step, nil)
+		if step, err = stepstream.NewStepReader(&wire).Next(); err != nil {
 			return err
 		}
 		request := service.ImportRequest{Table: name, Options: tables.ImportOptions{Way: fsm.WayServer}}

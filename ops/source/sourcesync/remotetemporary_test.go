@@ -16,6 +16,7 @@ import (
 	"postraft/fsm"
 	"postraft/fsm/packed"
 	"postraft/ops/api"
+	"postraft/ops/api/stepstream"
 	"postraft/ops/opstest"
 	"postraft/ops/service"
 	"postraft/ops/service/auth"
@@ -31,7 +32,7 @@ type link struct {
 	// These belong to the current connection.
 	stepper *tables.Stepper
 	wire    *bytes.Buffer
-	reader  *api.StepReader
+	reader  *stepstream.StepReader
 	sent    *packed.Table
 	stream  *stepStream
 }
@@ -64,7 +65,7 @@ func (l *link) connect(form tables.CopyForm) {
 	}
 	l.stepper = l.site.NewStepperFor(form, "t", l.stream.signature, l.replicator.lastIndex)
 	l.wire = &bytes.Buffer{}
-	l.reader = api.NewStepReader(l.wire)
+	l.reader = stepstream.NewStepReader(l.wire)
 	l.sent = nil
 }
 
@@ -73,7 +74,7 @@ func (l *link) trySync() error {
 	if err != nil {
 		return err
 	}
-	if err := api.WriteStepAfter(l.wire, step, l.sent); err != nil {
+	if err := stepstream.WriteStepAfter(l.wire, step, l.sent); err != nil {
 		return err
 	}
 	l.sent = step.Temporary

@@ -89,18 +89,18 @@ func groupsOf(all []proposal) [][]proposal {
 	return groups
 }
 
-// FileImporter returns the api.Importer for watched files. It commits an import together with those of other files and sources if it
+// FileImporter returns the tables.Importer for watched files. It commits an import together with those of other files and sources if it
 // would be refused alone.
-func (c *Coordinator) FileImporter() api.Importer {
+func (c *Coordinator) FileImporter() tables.Importer {
 	return fileImporter{Importer: c.service.Session(auth.Job()), coordinator: c}
 }
 
 type fileImporter struct {
-	api.Importer
+	tables.Importer
 	coordinator *Coordinator
 }
 
-// Import implements api.Importer.
+// Import implements tables.Importer.
 func (f fileImporter) Import(ctx context.Context, table string, opts tables.ImportOptions,
 	entries iter.Seq2[[]byte, []byte]) (tables.ImportResult, error) {
 	request := service.NewImportRequest(table, opts)

@@ -29,6 +29,7 @@ import (
 	"postraft/ops/host/task"
 	"postraft/ops/postfix/dbfile"
 	"postraft/ops/source/filestate"
+	"postraft/ops/tables"
 )
 
 const defaultPollInterval = time.Second
@@ -51,7 +52,7 @@ type Watcher struct {
 	Table   string
 	Path    string // of the file, or the type:path of a database of Postfix
 	Options dict.SourceOptions
-	To      api.Importer
+	To      tables.Importer
 	Logger  *slog.Logger
 
 	// Type is the type of the table, or dict.TypeAliases. Empty means the type of the existing

@@ -62,7 +62,7 @@ func TestFirstImport_AfterMigration(t *testing.T) {
 
 // An overtakenImporter lets another write precede the first import that is no dry run.
 type overtakenImporter struct {
-	api.Importer
+	tables.Importer
 	otherWrite func()
 }
 

@@ -7,6 +7,7 @@ import (
 
 	"postraft/dict"
 	"postraft/dict/base/wait"
+	"postraft/proxy/proxystats"
 )
 
 // A Buffer holds one relay's recent writes to Postfix's caches, in front of the raft tables through which the relays share them.
@@ -30,7 +31,7 @@ type Buffer struct {
 	inFlight map[entryID]*entry // the batch that is being sent; its entries may have left the buffer since
 	needed   map[string]bool    // see Need
 
-	buffered uint64 // see Counts
+	buffered uint64 // see proxystats.CacheCounts
 	dropped  uint64
 }
 
@@ -198,20 +199,12 @@ func (b *Buffer) findLocalEntriesLocked(table string, addresses [][]byte) []*ent
 	return slices.DeleteFunc(found, func(e *entry) bool { return b.entries[e.id] != e })
 }
 
-// Counts describe a Buffer.
-type Counts struct {
-	Buffered uint64 // writes that it has accepted
-	Dropped  uint64 // writes that it has discarded because it was full, not counting rejections
-	Waiting  int    // writes that are still to be committed
-	Bytes    int    // its estimated memory
-}
-
 // Counts returns the current counts.
-func (b *Buffer) Counts() Counts {
+func (b *Buffer) Counts() proxystats.CacheCounts {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.expireProbesLocked()
-	return Counts{
+	return proxystats.CacheCounts{
 		Buffered: b.buffered,
 		Dropped:  b.dropped,
 		Waiting:  b.updates.Len() + b.deletions.Len(),

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"postraft/cluster"
+	"postraft/cluster/nodestatus"
 	"postraft/cmd/internal/cli/app"
 	"postraft/ops/api"
 )
@@ -13,13 +13,13 @@ import (
 func TestAdviseOnUnusedNode(t *testing.T) {
 	c := &adoptCommand{App: app.New(app.Config{})}
 	for _, test := range []struct {
-		status cluster.Status
+		status nodestatus.Status
 		want   string
 	}{
-		{status: cluster.Status{Voters: []string{"mx1", "mx2"}, Alive: []string{"mx1", "mx2"}}, want: " leave"},
-		{status: cluster.Status{Voters: []string{"mx2"}, Alive: []string{"mx1", "mx2"}}, want: " leave"},
-		{status: cluster.Status{Voters: []string{"mx1"}, Alive: []string{"mx1"}, Failed: []string{"mx2"}}, want: "keep the agent running"},
-		{status: cluster.Status{Voters: []string{"mx1"}, Alive: []string{"mx1"}}, want: "snapshot save"},
+		{status: nodestatus.Status{Voters: []string{"mx1", "mx2"}, Alive: []string{"mx1", "mx2"}}, want: " leave"},
+		{status: nodestatus.Status{Voters: []string{"mx2"}, Alive: []string{"mx1", "mx2"}}, want: " leave"},
+		{status: nodestatus.Status{Voters: []string{"mx1"}, Alive: []string{"mx1"}, Failed: []string{"mx2"}}, want: "keep the agent running"},
+		{status: nodestatus.Status{Voters: []string{"mx1"}, Alive: []string{"mx1"}}, want: "snapshot save"},
 	} {
 		test.status.Name = "mx1"
 		if got := c.adviseOnUnusedNode(&api.Status{Status: test.status}); !strings.Contains(got, test.want) {

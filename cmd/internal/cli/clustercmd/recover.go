@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"postraft/cluster"
+	"postraft/cluster/clustererr"
 	"postraft/cmd/internal/cli/app"
 	"postraft/cmd/internal/cli/describe"
 	"postraft/cmd/internal/cli/screen"
@@ -109,7 +110,7 @@ func (c *recoverCommand) explainOpenError(err error) error {
 	switch {
 	case errors.Is(err, cluster.ErrNoState):
 		return api.Errorf(api.BadData, "%v", err).Advise("choose another with --data-dir")
-	case errors.Is(err, cluster.ErrRefused):
+	case errors.Is(err, clustererr.ErrRefused):
 		return api.Errorf(api.Refused, "%v", err)
 	case errors.Is(err, fs.ErrPermission):
 		return api.Errorf(api.Denied, "%v", err).Advise("everything in %s must belong to one user; run it as that user, or as root", c.dataDir)

@@ -8,7 +8,7 @@ import (
 
 	"postraft/dict"
 	"postraft/ops/api"
-	"postraft/ops/tables"
+	"postraft/ops/tables/opresult"
 )
 
 // TestDescribeError ensures that each kind of failure has its exit code and its advice.
@@ -22,7 +22,7 @@ func TestDescribeError(t *testing.T) {
 		{&fs.PathError{Op: "open", Path: "x", Err: fs.ErrPermission}, api.ExitNoPerm, "as root"},
 		{dict.ErrNoTable, api.ExitData, "postraft table list"},
 		{dict.ErrUnknownOutcome, api.ExitTempFail, "may or may not have happened; check before"},
-		{&tables.Refusal{Reason: tables.ErrEmptyAlias, Text: "empty"}, api.ExitData, "--force"},
+		{&opresult.Refusal{Reason: opresult.ErrEmptyAlias, Text: "empty"}, api.ExitData, "--force"},
 		{fmt.Errorf("unexpected"), api.ExitSoftware, "this is a bug"},
 	}
 	for _, test := range tests {

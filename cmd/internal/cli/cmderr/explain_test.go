@@ -6,14 +6,14 @@ import (
 	"fmt"
 	"testing"
 
-	"postraft/cluster"
+	"postraft/cluster/clustererr"
 	"postraft/dict"
 	"postraft/ops/api"
 )
 
 // TestExplainError ensures that a failed write says what has become of its change, and that a message without a summary is kept.
 func TestExplainError(t *testing.T) {
-	noLeader := fmt.Errorf("write to table t: %w: %w", cluster.ErrNoLeader, context.DeadlineExceeded)
+	noLeader := fmt.Errorf("write to table t: %w: %w", clustererr.ErrNoLeader, context.DeadlineExceeded)
 	tests := []struct {
 		err   error
 		write WriteState

@@ -12,6 +12,7 @@ import (
 	"postraft/dict/base/plural"
 	"postraft/ops/api"
 	"postraft/ops/tables"
+	"postraft/ops/tables/opresult"
 )
 
 type replaceCommand struct {
@@ -88,7 +89,7 @@ func (c *replaceCommand) run(ctx context.Context, args []string) error {
 
 	if result.Refused != "" {
 		// A dry run fails in the same way as the real run would.
-		return c.withHandover(ctx, &tables.Refusal{Reason: tables.ErrEmptyAlias, Text: result.Refused})
+		return c.withHandover(ctx, &opresult.Refusal{Reason: opresult.ErrEmptyAlias, Text: result.Refused})
 	}
 	if len(result.Changes) == 0 {
 		return api.Errorf(api.NotFound, "there is no entry to change").

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"postraft/cluster"
+	"postraft/cluster/nodestatus"
 	"postraft/cmd/internal/cli/app"
 	"postraft/fsm"
 	"postraft/ops/api"
@@ -17,7 +17,7 @@ import (
 func TestStatus_ForAPerson(t *testing.T) {
 	var out bytes.Buffer
 	c := &statusCommand{App: app.New(app.Config{Stdout: &out})}
-	s := api.Status{LastContactMS: 35, Status: cluster.Status{
+	s := api.Status{LastContactMS: 35, Status: nodestatus.Status{
 		Name: "n2", ID: "n2/1", Version: "1.2", State: "follower", Role: "voter", Leader: "n1", Term: 3, CommitIndex: 12,
 		LastLogIndex: 13, AppliedIndex: 10, Behind: 2,
 		Ready: true, Voters: []string{"n1", "n2"}, Alive: []string{"n1", "n2"}, Failed: []string{"n3"},

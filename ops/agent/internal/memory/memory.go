@@ -10,7 +10,7 @@ import (
 	"sync"
 	"time"
 
-	"postraft/cluster"
+	"postraft/cluster/nodestatus"
 	"postraft/dict/budget"
 	"postraft/ops/service"
 )
@@ -28,7 +28,7 @@ const (
 const budgetPercent = 80
 
 // NewBudget returns the budget for an agent with that many bytes of memory, or nil if their number is unknown, which is given as zero.
-func NewBudget(memory int64, tables func() cluster.TableMemory) *budget.Budget {
+func NewBudget(memory int64, tables func() nodestatus.TableMemory) *budget.Budget {
 	if memory == 0 {
 		return nil
 	}

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"fmt"
 
-	"postraft/cluster"
+	"postraft/cluster/clustererr"
 	"postraft/fsm"
 	"postraft/ops/tables/changeset"
 )
@@ -68,7 +68,7 @@ func (c *Change) sendStaged(ctx context.Context, chosen form) (fsm.Result, error
 	}
 	purpose := stage.purpose()
 	result, err := c.Log.sendStage(ctx, c.Way, stage)
-	if errors.Is(err, cluster.ErrRefused) {
+	if errors.Is(err, clustererr.ErrRefused) {
 		return result, &UpgradeError{Cause: err, Purpose: purpose}
 	}
 	return result, err

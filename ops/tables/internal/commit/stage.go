@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"postraft/cluster"
+	"postraft/cluster/clustererr"
 	"postraft/dict"
 	"postraft/dict/base/wait"
 	"postraft/fsm"
@@ -35,7 +36,7 @@ const (
 	stallTime = 2 * time.Second
 )
 
-var errStageLost = fmt.Errorf("%w: the leader did not confirm a part of the change in time", cluster.ErrNoLeader)
+var errStageLost = fmt.Errorf("%w: the leader did not confirm a part of the change in time", clustererr.ErrNoLeader)
 
 // A stage is a change that may be too large for one log entry. Its parts are sent in chunks, which the state machine keeps aside
 // until the final command applies them atomically.

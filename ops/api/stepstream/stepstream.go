@@ -1,4 +1,12 @@
-package api
+// Package stepstream writes and reads the stream of the API that carries each tables.Step.
+//
+// Another cluster keeps its replica of a table current by reading a stream of steps. Each step is a
+// line of JSON followed by two entry streams, Step.Put and Step.Removed. Empty lines between steps
+// are keepalives.
+//
+// If the line has "temporary", a third stream follows. It has the changes of Step.Temporary since the previous step, in the form of
+// api.WriteItems; an entry without a value has ended. That stream is sent only on request.
+package stepstream
 
 import (
 	"bufio"
@@ -11,15 +19,9 @@ import (
 	"postraft/dict/budget"
 	"postraft/fsm"
 	"postraft/fsm/packed"
+	"postraft/ops/api"
 	"postraft/ops/tables"
 )
-
-// Another cluster keeps its replica of a table current by reading a stream of steps. Each step is a
-// line of JSON followed by two entry streams, Step.Put and Step.Removed. Empty lines between steps
-// are keepalives.
-//
-// If the line has "temporary", a third stream follows. It has the changes of Step.Temporary since the previous step, in the form of
-// WriteItems; an entry without a value has ended. That stream is sent only on request.
 
 // A stepHeader is the line that starts a step.
 type stepHeader struct {
@@ -79,11 +81,11 @@ func NewStepReader(r io.Reader) *StepReader {
 }
 
 // Next returns the next step. The stream has no regular end, so end of file is an error of the kind
-// Retry.
+// api.Retry.
 func (r *StepReader) Next() (tables.Step, error) {
 	line, err := r.readHeader()
 	if errors.Is(err, io.EOF) {
-		return tables.Step{}, Errorf(Retry, "the agent closed the connection")
+		return tables.Step{}, api.Errorf(api.Retry, "the agent closed the connection")
 	}
 	if err != nil {
 		return tables.Step{}, err
