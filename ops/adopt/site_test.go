@@ -15,14 +15,14 @@ import (
 	"postraft/ops/adopt/migration"
 	"postraft/ops/api"
 	"postraft/ops/host/fsutil"
-	"postraft/ops/opstest"
+	"postraft/ops/opstest/hosttest"
 	"postraft/ops/postfix"
 	"postraft/proxy/postcmd"
 )
 
 // inspect writes the tables of a site to a new directory, and returns what InspectRelay would.
 func inspect(t *testing.T, s adopttest.Site) *Relay {
-	dir := opstest.ShortDir(t)
+	dir := hosttest.ShortDir(t)
 	inDir := strings.NewReplacer("DIR", dir).Replace
 	adopttest.WriteSiteFiles(t, dir)
 	// A table whose owner is not that of main.cf would count as generated.

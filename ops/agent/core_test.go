@@ -17,6 +17,7 @@ import (
 	"postraft/ops/api"
 	"postraft/ops/client"
 	"postraft/ops/opstest"
+	"postraft/ops/opstest/hosttest"
 	"postraft/ops/relays/mta"
 	"postraft/ops/server"
 	"postraft/ops/service"
@@ -73,14 +74,14 @@ func startCoreAgent(t *testing.T, name string, flags ...string) testAgent {
 
 // newTestAgent writes the files of an agent and loads its settings.
 func newTestAgent(t *testing.T, name, mainCF string, flags ...string) testAgent {
-	dir := opstest.ShortDir(t)
+	dir := hosttest.ShortDir(t)
 	mainCF += "queue_directory = " + dir + "\n"
 	a := testAgent{
 		Client:     client.New(filepath.Join(dir, "run", api.AdminSocket), testkit.Patience),
 		dir:        dir,
 		settings:   config.New(),
 		gossip:     testkit.FreePort(t),
-		postfixDir: opstest.PostfixConfig(t, mainCF, opstest.SiteMasterCF),
+		postfixDir: hosttest.PostfixConfig(t, mainCF, hosttest.SiteMasterCF),
 		configFile: filepath.Join(dir, "postraft.cf"),
 		runCh:      make(chan *agent, 2),
 		exitCh:     make(chan error, 1),
@@ -88,8 +89,8 @@ func newTestAgent(t *testing.T, name, mainCF string, flags ...string) testAgent 
 	if err := os.Mkdir(filepath.Join(dir, "private"), 0o755); err != nil {
 		t.Fatal(err)
 	}
-	opstest.WriteOldFile(t, a.configFile, "", 0o644)
-	opstest.WriteOldFile(t, filepath.Join(dir, "secret"), "c2VjcmV0c2VjcmV0c2VjcmV0c2VjcmV0c2VjcmV0MTI=\n", 0o600)
+	hosttest.WriteOldFile(t, a.configFile, "", 0o644)
+	hosttest.WriteOldFile(t, filepath.Join(dir, "secret"), "c2VjcmV0c2VjcmV0c2VjcmV0c2VjcmV0c2VjcmV0MTI=\n", 0o600)
 	err := a.settings.Flags.Parse(append(flags,
 		"--name", name, "--config", a.configFile, "--secret-file", dir+"/secret", "--data-dir", dir+"/data", "--run-dir", dir+"/run",
 		"--bind", testkit.FreePort(t), "--gossip", a.gossip, "--http", "",
@@ -108,7 +109,7 @@ func (a testAgent) start(t *testing.T, newExtension func(*agent) extension) (sto
 	ctx, cancel := context.WithCancel(t.Context())
 	p := newProcess(a.settings, Options{Version: "test", Stderr: t.Output()})
 	t.Cleanup(p.logging.Close)
-	opstest.RunJobs(t, func(context.Context) {
+	hosttest.RunJobs(t, func(context.Context) {
 		defer close(a.exitCh)
 		a.exitCh <- p.runWithRestarts(ctx, nil, func(core *agent) extension {
 			a.runCh <- core
@@ -185,7 +186,7 @@ func TestCore_ReloadSurvivesRestart(t *testing.T) {
 	a := startCoreAgent(t, "mx1", "--bootstrap-expect", "1")
 	first := <-a.runCh
 	reload := func(text string) error {
-		opstest.WriteOldFile(t, a.configFile, text, 0o644)
+		hosttest.WriteOldFile(t, a.configFile, text, 0o644)
 		return configuration{reloadCh: first.reloadCh}.Reload(t.Context())
 	}
 	if err := reload("alias = hash:/accepted=virtual\n"); err != nil {

@@ -24,6 +24,7 @@ import (
 	"postraft/fsm/standby"
 	"postraft/ops/api"
 	"postraft/ops/opstest"
+	"postraft/ops/opstest/hosttest"
 	"postraft/ops/postfix/frontend"
 	"postraft/ops/route"
 	"postraft/ops/service/auth"
@@ -172,13 +173,13 @@ func (s *featureSite) checkQuestionsOfNodes(t *testing.T) {
 
 func (s *featureSite) checkMigratedFile(t *testing.T) {
 	path := s.path("recipients")
-	opstest.WriteOldFile(t, path, "ann@example.com OK\n", 0o644)
+	hosttest.WriteOldFile(t, path, "ann@example.com OK\n", 0o644)
 	table, err := s.relay.Table(t.Context(), "recipients")
 	must(t, err)
 	_, err = s.relay.RecordAdoptedFiles(t.Context(), []api.AdoptedFile{{Table: table.Name, Path: path, Type: "texthash", Digest: table.Digest}})
 	must(t, err)
 
-	opstest.WriteOldFile(t, path, "ann@example.com OK\nignored@example.com OK\n", 0o644)
+	hosttest.WriteOldFile(t, path, "ann@example.com OK\nignored@example.com OK\n", 0o644)
 	s.relay.awaitStatus(t, "a warning names the file", func(status api.Status) bool {
 		return strings.Contains(strings.Join(status.Warnings, "\n"), path)
 	})
@@ -230,7 +231,7 @@ func (s *featureSite) checkFrontEnd(t *testing.T) {
 // checkReload uses the leader, because the flags of the relay take precedence over its file.
 func (s *featureSite) checkReload(t *testing.T) {
 	settings := fmt.Sprintf("source = domains=command:%s\nmirror = domains=texthash:%s\n", s.path("dump"), s.path("domains"))
-	opstest.WriteOldFile(t, s.leader.configFile, settings, 0o644)
+	hosttest.WriteOldFile(t, s.leader.configFile, settings, 0o644)
 	must(t, s.leader.Reload(t.Context()))
 
 	s.leader.awaitKey(t, "domains", "example.net")
@@ -240,7 +241,7 @@ func (s *featureSite) checkReload(t *testing.T) {
 }
 
 func (s *featureSite) checkInvalidSettings(t *testing.T) {
-	opstest.WriteOldFile(t, s.relay.configFile, "nosuch = 1\n", 0o644)
+	hosttest.WriteOldFile(t, s.relay.configFile, "nosuch = 1\n", 0o644)
 	if err := s.relay.Reload(t.Context()); err == nil || !strings.Contains(err.Error(), "nosuch") {
 		t.Errorf("the reload does not name the setting: %v", err)
 	}
@@ -254,7 +255,7 @@ func (s *featureSite) checkInvalidSettings(t *testing.T) {
 // checkFailingMirror ensures that --wait-all can see a change that has reached the relay, but not its mirror.
 func (s *featureSite) checkFailingMirror(t *testing.T) {
 	must(t, os.Rename(s.path("mirrors"), s.path("moved")))
-	opstest.WriteOldFile(t, s.path("mirrors"), "This is no directory.", 0o644)
+	hosttest.WriteOldFile(t, s.path("mirrors"), "This is no directory.", 0o644)
 	must(t, s.relay.Put(t.Context(), "recipients", []byte("bob@example.com"), []byte("OK"), false))
 	index := s.relay.Index()
 	testkit.Eventually(t, "the mirror is reported", func() error {

@@ -15,7 +15,7 @@ import (
 
 	"postraft/dict/base/testkit"
 	"postraft/ops/api"
-	"postraft/ops/opstest"
+	"postraft/ops/opstest/hosttest"
 	"postraft/ops/source/sourcetest"
 	"postraft/proxy"
 )
@@ -58,14 +58,14 @@ type featureSite struct {
 // startFeatureSite starts both agents. The relay has not joined the cluster yet.
 func startFeatureSite(t *testing.T) *featureSite {
 	database := sourcetest.NewDatabase()
-	s := &featureSite{dir: opstest.ShortDir(t)}
+	s := &featureSite{dir: hosttest.ShortDir(t)}
 	s.mysqlTable = "mysql:" + s.path("alias.cf")
 	host := "unix:" + s.path("mysql.sock")
 	database.Server(host).Put("alias", "info@example.com ann@example.com")
 	login := sourcetest.Login(host)
-	opstest.WriteOldFile(t, s.path("alias.cf"), login+"query = SELECT goto FROM alias WHERE address = '%s'\n", 0o600)
-	opstest.WriteOldFile(t, s.path("lists"), "staff@example.com ann@example.com\n", 0o644)
-	opstest.WriteOldFile(t, s.path("dump"), "#!/bin/sh\necho example.net OK\n", 0o755)
+	hosttest.WriteOldFile(t, s.path("alias.cf"), login+"query = SELECT goto FROM alias WHERE address = '%s'\n", 0o600)
+	hosttest.WriteOldFile(t, s.path("lists"), "staff@example.com ann@example.com\n", 0o644)
+	hosttest.WriteOldFile(t, s.path("dump"), "#!/bin/sh\necho example.net OK\n", 0o755)
 	must(t, os.Mkdir(s.path("mirrors"), 0o755))
 	serveFailingProxymap(t, s.path("stock"), s.mysqlTable)
 
@@ -87,7 +87,7 @@ func startFeatureSite(t *testing.T) *featureSite {
 		"--mirror", "recipients=texthash:"+s.path("mirrors/recipients"),
 		"--alias", "hash:/etc/postfix/recipients=recipients",
 	)
-	opstest.WriteOldFile(t, filepath.Join(s.relay.postfixDir, "master.cf"), featureMasterCF, 0o644)
+	hosttest.WriteOldFile(t, filepath.Join(s.relay.postfixDir, "master.cf"), featureMasterCF, 0o644)
 	database.Attach(&s.relay.settings.Reloadable().Sources[0].Source)
 	s.relay.start(t, newFeatures)
 	s.leaderCore = <-s.leader.runCh
@@ -107,7 +107,7 @@ func serveFailingProxymap(t *testing.T, socket, table string) {
 	service.Approve(proxy.ParseApproval("proxy:" + table))
 	listener, err := net.Listen("unix", socket)
 	must(t, err)
-	opstest.RunJobs(t, func(ctx context.Context) {
+	hosttest.RunJobs(t, func(ctx context.Context) {
 		if err := proxy.New(proxy.Config{}).Serve(ctx, listener, service); err != nil {
 			t.Errorf("serve %s: %v", socket, err)
 		}

@@ -12,6 +12,7 @@ import (
 	"postraft/ops/api"
 	"postraft/ops/mirror"
 	"postraft/ops/opstest"
+	"postraft/ops/opstest/hosttest"
 	"postraft/ops/relays/mta"
 	"postraft/ops/relays/site"
 	"postraft/ops/service"
@@ -30,7 +31,7 @@ func (ignoringRelay) IgnoredChangeWarnings([]string) []api.Warning {
 func TestFeatures_Advisers(t *testing.T) {
 	t.Parallel()
 	postfix := &mta.Host{}
-	postfix.Configure(mta.Settings{ConfigDir: opstest.PostfixConfig(t, opstest.SiteMainCF, opstest.SiteMasterCF)})
+	postfix.Configure(mta.Settings{ConfigDir: hosttest.PostfixConfig(t, hosttest.SiteMainCF, hosttest.SiteMasterCF)})
 	node := opstest.NewNode(t, nil)
 	opstest.Import(t, node, "aliases", opstest.Pairs())
 	opstest.Import(t, node, "domains", opstest.Pairs("example.com", "OK"))

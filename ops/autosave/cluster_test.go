@@ -11,6 +11,7 @@ import (
 	"postraft/dict/base/testkit"
 	"postraft/ops/autosave"
 	"postraft/ops/opstest"
+	"postraft/ops/opstest/hosttest"
 )
 
 // TestIsOffEverywhere ensures that a node reports the lack of snapshots only if it knows that the other node saves none either.
@@ -21,7 +22,7 @@ func TestIsOffEverywhere(t *testing.T) {
 		for _, node := range c.Nodes {
 			b := board.Open(node.Node, filepath.Join(c.TempDir(), board.FileName), slog.New(slog.DiscardHandler))
 			c.Handle(node, cluster.TopicBoard, b.Answer)
-			opstest.RunJobs(t, b.Run)
+			hosttest.RunJobs(t, b.Run)
 			boards = append(boards, b)
 		}
 		want := func(isOff bool, when string) {

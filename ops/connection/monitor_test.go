@@ -14,7 +14,7 @@ import (
 
 	"postraft/ops/api"
 	"postraft/ops/connection"
-	"postraft/ops/opstest"
+	"postraft/ops/opstest/hosttest"
 	"postraft/ops/postfix/frontend"
 	"postraft/ops/relays/mta"
 	"postraft/proxy/master"
@@ -44,7 +44,7 @@ func newRelay(t *testing.T, mainCF, masterCF string, sockets ...string) *relay {
 	if runtime.GOOS != "linux" {
 		t.Skip("only Linux lists the lock of master(8)")
 	}
-	r := &relay{t: t, dir: opstest.PostfixConfig(t, "", ""), host: &mta.Host{}, lookups: map[string]uint64{}}
+	r := &relay{t: t, dir: hosttest.PostfixConfig(t, "", ""), host: &mta.Host{}, lookups: map[string]uint64{}}
 	r.write("main.cf", baseMainCF+mainCF)
 	r.write("master.cf", daemons+masterCF)
 	r.write(master.Program, "#!/bin/sh\n")
@@ -83,7 +83,7 @@ func (oneCopy) Has(table string) bool {
 }
 
 func (r *relay) write(name, text string) {
-	opstest.WriteOldFile(r.t, filepath.Join(r.dir, name), strings.ReplaceAll(text, "DIR", r.dir), 0o755)
+	hosttest.WriteOldFile(r.t, filepath.Join(r.dir, name), strings.ReplaceAll(text, "DIR", r.dir), 0o755)
 }
 
 func (r *relay) must(err error) {

@@ -7,6 +7,7 @@ import (
 
 	"postraft/ops/api"
 	"postraft/ops/opstest"
+	"postraft/ops/opstest/hosttest"
 	"postraft/ops/relays/mta"
 	"postraft/ops/relays/site"
 	"postraft/ops/service"
@@ -14,10 +15,10 @@ import (
 	"postraft/ops/tables"
 )
 
-// newDesk returns the operator's desk on a relay with opstest.SiteMainCF, and its service.
+// newDesk returns the operator's desk on a relay with hosttest.SiteMainCF, and its service.
 func newDesk(t testing.TB) (*Desk, *service.Service) {
 	host := &mta.Host{}
-	host.Configure(mta.Settings{ConfigDir: opstest.PostfixConfig(t, opstest.SiteMainCF, opstest.SiteMasterCF)})
+	host.Configure(mta.Settings{ConfigDir: hosttest.PostfixConfig(t, hosttest.SiteMainCF, hosttest.SiteMasterCF)})
 	node := opstest.NewNode(t, nil)
 	opstest.Import(t, node, "aliases", opstest.Pairs("@old.example", "@example.com", "partner@other.example", "dave@example.com",
 		"sales@example.com", "ann@example.com, Bob@Example.com", "short@example.com", "carol", "team@example.com", "sales@example.com"))

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"postraft/ops/opstest"
+	"postraft/ops/opstest/hosttest"
 	"postraft/ops/postfix/catalog"
 	"postraft/ops/relays/mta"
 	"postraft/ops/relays/site"
@@ -38,7 +39,7 @@ sender_canonical_maps = proxy:raft:senders
 `
 	all := []string{"aliases", "canonical", "copies", "logins", "senders"}
 	host := &mta.Host{}
-	host.Configure(mta.Settings{ConfigDir: opstest.PostfixConfig(t, mainCF, opstest.SiteMasterCF)})
+	host.Configure(mta.Settings{ConfigDir: hosttest.PostfixConfig(t, mainCF, hosttest.SiteMasterCF)})
 	node := opstest.NewNode(t, nil)
 	for _, table := range all {
 		opstest.Import(t, node, table, opstest.Pairs("sales@example.com", "bob@example.com"))

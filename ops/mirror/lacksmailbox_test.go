@@ -7,6 +7,7 @@ import (
 	"postraft/dict/stale"
 	"postraft/ops/api"
 	"postraft/ops/opstest"
+	"postraft/ops/opstest/hosttest"
 	"postraft/ops/relays/mta"
 )
 
@@ -29,7 +30,7 @@ func (s scriptedStaleness) CheckMiss(_ string, miss stale.Miss) error {
 
 // TestSet_LacksMailbox ensures that a message bounces only if its recipient certainly does not exist.
 func TestSet_LacksMailbox(t *testing.T) {
-	dir := opstest.PostfixConfig(t, "recipient_delimiter = -\n", "virtual unix - n n - - virtual\nlocal unix - n n - - local\n")
+	dir := hosttest.PostfixConfig(t, "recipient_delimiter = -\n", "virtual unix - n n - - virtual\nlocal unix - n n - - local\n")
 	postfix := &mta.Host{}
 	postfix.Configure(mta.Settings{ConfigDir: dir})
 	node := opstest.NewNode(t, nil)

@@ -10,6 +10,7 @@ import (
 	"postraft/dict"
 	"postraft/dict/base/testkit"
 	"postraft/ops/opstest"
+	"postraft/ops/opstest/hosttest"
 )
 
 // TestRun_FollowsRedirection ensures that a mirror and a stamp get the database that Postfix opens after each change of main.cf, although
@@ -17,7 +18,7 @@ import (
 func TestRun_FollowsRedirection(t *testing.T) {
 	t.Parallel()
 	const redirects = "mail_version = 3.11.0\nnon_bdb_migration_level = enable-redirect\ndefault_cache_db_type = lmdb\n"
-	dir := opstest.PostfixConfig(t, redirects+"default_database_type = lmdb\n", "")
+	dir := hosttest.PostfixConfig(t, redirects+"default_database_type = lmdb\n", "")
 	node := opstest.NewNode(t, nil)
 	opstest.Fill(t, node, opstest.Pairs("a", "v"))
 	for _, target := range []dict.Name{{Type: "hash", Map: dir + "/indexed"}, {Type: "texthash", Map: dir + "/text"}} {
@@ -42,7 +43,7 @@ func TestRun_FollowsRedirection(t *testing.T) {
 	}
 	configure := func(mainCF string) {
 		t.Helper()
-		opstest.WriteOldFile(t, dir+"/main.cf.new", mainCF, 0o644)
+		hosttest.WriteOldFile(t, dir+"/main.cf.new", mainCF, 0o644)
 		if err := os.Rename(dir+"/main.cf.new", dir+"/main.cf"); err != nil {
 			t.Fatal(err)
 		}

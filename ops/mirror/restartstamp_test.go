@@ -6,14 +6,14 @@ import (
 	"testing"
 
 	"postraft/dict"
-	"postraft/ops/opstest"
+	"postraft/ops/opstest/hosttest"
 	"postraft/ops/postfix/dbfile"
 )
 
 // TestStampFiles_Damage ensures that a stamp which was intact is found to be damaged, and that it can be built again.
 func TestStampFiles_Damage(t *testing.T) {
 	t.Parallel()
-	dir := opstest.PostfixConfig(t, "", "")
+	dir := hosttest.PostfixConfig(t, "", "")
 	for _, databaseType := range []string{"hash", "lmdb", "cdb"} {
 		var files StampFiles
 		stamp := dict.Name{Type: databaseType, Map: dir + "/restart.stamp"}

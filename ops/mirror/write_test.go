@@ -8,7 +8,7 @@ import (
 
 	"postraft/dict"
 	"postraft/fsm"
-	"postraft/ops/opstest"
+	"postraft/ops/opstest/hosttest"
 )
 
 // TestMirror_WritesAliases ensures that an alias file keeps its format, without which the next newaliases(1) would lose all entries.
@@ -29,7 +29,7 @@ func TestMirror_WritesAliases(t *testing.T) {
 		m.Target = dict.Name{Type: test.tableType, Map: filepath.Join(t.TempDir(), "t")}
 		m.Aliases = test.isAliases
 		if test.existing != "" {
-			opstest.WriteOldFile(t, m.Target.Map, test.existing, 0o644)
+			hosttest.WriteOldFile(t, m.Target.Map, test.existing, 0o644)
 		}
 		if got := m.writesAliases(); got != test.want {
 			t.Errorf("%+v: got %v", test, got)
@@ -40,8 +40,8 @@ func TestMirror_WritesAliases(t *testing.T) {
 // TestSnapshot_IsCurrent ensures that a mirror is written again after any change of its table or its file.
 func TestSnapshot_IsCurrent(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "t")
-	opstest.WriteOldFile(t, path, "a 1\n", 0o644)
-	opstest.WriteOldFile(t, path+".edited", "a 22\n", 0o644)
+	hosttest.WriteOldFile(t, path, "a 1\n", 0o644)
+	hosttest.WriteOldFile(t, path+".edited", "a 22\n", 0o644)
 	info, err := os.Stat(path)
 	if err != nil {
 		t.Fatal(err)

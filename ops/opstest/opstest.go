@@ -1,9 +1,9 @@
-// Package opstest has the fixtures that the tests of the packages below ops share. No program imports it.
+// Package opstest has the nodes and tables that the tests of the packages below ops share. No program imports it. The fixtures that need
+// no node are in package hosttest.
 package opstest
 
 import (
 	"iter"
-	"os"
 	"strings"
 	"sync"
 	"testing"
@@ -64,21 +64,6 @@ func Pairs(keysAndValues ...string) iter.Seq2[[]byte, []byte] {
 			}
 		}
 	}
-}
-
-// ShortDir returns a temporary directory that other users can enter. Unlike that of testing.T, its path is short
-// enough for a unix socket.
-func ShortDir(t testing.TB) string {
-	t.Helper()
-	dir, err := os.MkdirTemp("", "ops")
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { os.RemoveAll(dir) })
-	if err := os.Chmod(dir, 0o755); err != nil {
-		t.Fatal(err)
-	}
-	return dir
 }
 
 // A Log collects log output. A test can read it while other goroutines write.

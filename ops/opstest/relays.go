@@ -48,12 +48,3 @@ func (c *RelayCluster) forwarder(key handlerKey) cluster.Handler {
 		return handler.(cluster.Handler)(ctx, from, question)
 	}
 }
-
-// RunJobs runs each job in the background until the test ends.
-func RunJobs(t testing.TB, jobs ...func(context.Context)) {
-	var running sync.WaitGroup
-	for _, job := range jobs {
-		running.Go(func() { job(t.Context()) })
-	}
-	t.Cleanup(running.Wait)
-}

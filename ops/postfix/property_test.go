@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"postraft/dict/maincf"
-	"postraft/ops/opstest"
+	"postraft/ops/opstest/hosttest"
 	"postraft/ops/postfix"
 	"postraft/proxy/postcmd"
 )
@@ -109,7 +109,7 @@ func TestSnapshot_Random(t *testing.T) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			g := generator{Rand: rand.New(rand.NewPCG(seed, 0))}
 			files := postfix.Files{MainCF: g.mainCF(), MasterCF: g.masterCF()}
-			files.Dir = opstest.PostfixConfig(t, files.MainCF, files.MasterCF)
+			files.Dir = hosttest.PostfixConfig(t, files.MainCF, files.MasterCF)
 			snapshot := newSnapshot(t, files, installed)
 
 			compareServices(t, snapshot)
@@ -155,7 +155,7 @@ func TestSnapshot_RandomDamage(t *testing.T) {
 		damaged := []*string{&files.MainCF, &files.MasterCF}[seed%2]
 		from := g.IntN(len(*damaged) - 2)
 		*damaged = (*damaged)[:from] + (*damaged)[from+1+g.IntN(2):]
-		files.Dir = opstest.PostfixConfig(t, files.MainCF, files.MasterCF)
+		files.Dir = hosttest.PostfixConfig(t, files.MainCF, files.MasterCF)
 
 		snapshot, err := postfix.NewSnapshot(files, installed)
 		isFaulty := err != nil || len(snapshot.Master.Faults) > 0

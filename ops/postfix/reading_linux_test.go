@@ -6,14 +6,14 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"postraft/ops/opstest"
+	"postraft/ops/opstest/hosttest"
 	"postraft/ops/postfix"
 )
 
 // TestReading_RenamedHost ensures that the default of myhostname follows the name of the host. A Reading is the result of reading main.cf
 // and master.cf. Renew must return a new Reading after each rename, and the same Reading if nothing has changed.
 func TestReading_RenamedHost(t *testing.T) {
-	dir := opstest.PostfixConfig(t, "compatibility_level = 3.6\n", opstest.SiteMasterCF)
+	dir := hosttest.PostfixConfig(t, "compatibility_level = 3.6\n", hosttest.SiteMasterCF)
 
 	// Only this thread sees the new host names. It stays locked, so that Go ends it with the test instead of reusing it.
 	runtime.LockOSThread()

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"postraft/dict/maincf"
-	"postraft/ops/opstest"
+	"postraft/ops/opstest/hosttest"
 	"postraft/ops/postfix"
 	"postraft/ops/postfix/parameter"
 	"postraft/proxy/postcmd"
@@ -23,7 +23,7 @@ var buildDependent = strings.Fields(`mail_version default_database_type default_
 var changedBy311 = strings.Fields(`proxy_read_maps smtp_tls_security_level smtpd_forbid_unauth_pipelining tlsproxy_client_policy_maps
 	smtp_tlsrpt_skip_reused_handshakes lmtp_tlsrpt_skip_reused_handshakes service_name`)
 
-const hostingMasterCF = opstest.SiteMasterCF + `submission inet n - y - - smtpd
+const hostingMasterCF = hosttest.SiteMasterCF + `submission inet n - y - - smtpd
   -o syslog_name=postfix/$service_name
   -o smtpd_tls_security_level=encrypt
   -o smtpd_client_restrictions=$mua_restrictions
@@ -38,8 +38,8 @@ dovecot unix - n n - - pipe flags=DRhu user=nobody argv=/bin/true ${recipient}
 
 // sites are configurations on which a snapshot must agree with postconf(1).
 var sites = map[string]postfix.Files{
-	"empty": {MasterCF: opstest.SiteMasterCF},
-	"raft":  {MainCF: opstest.SiteMainCF, MasterCF: opstest.SiteMasterCF},
+	"empty": {MasterCF: hosttest.SiteMasterCF},
+	"raft":  {MainCF: hosttest.SiteMainCF, MasterCF: hosttest.SiteMasterCF},
 	"hosting": {MasterCF: hostingMasterCF, MainCF: `compatibility_level = 3.6
 myhostname = mail.example.com
 smtpd_banner = $myhostname ESMTP $mail_name
@@ -64,9 +64,9 @@ relayhost = [first.example.com]
 relayhost = ${{$mydomain} == {example.com} ? {[second.$mydomain]} : {}}
 unused = costs 5$
 `},
-	"null client": {MasterCF: opstest.SiteMasterCF, MainCF: "  ignored = yes\r\ncompatibility_level = 2\r\nmydomain = example.org\r\n" +
+	"null client": {MasterCF: hosttest.SiteMasterCF, MainCF: "  ignored = yes\r\ncompatibility_level = 2\r\nmydomain = example.org\r\n" +
 		"inet_interfaces = loopback-only\r\nmydestination =\r\nrelayhost = $mydomain\r\n"},
-	"level 1": {MasterCF: opstest.SiteMasterCF, MainCF: `compatibility_level = 1
+	"level 1": {MasterCF: hosttest.SiteMasterCF, MainCF: `compatibility_level = 1
 myhostname = short
 inet_protocols = ipv4
 mynetworks_style = class
@@ -146,7 +146,7 @@ func TestSnapshot_Sites(t *testing.T) {
 	for name, files := range sites {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			files.Dir = opstest.PostfixConfig(t, files.MainCF, files.MasterCF)
+			files.Dir = hosttest.PostfixConfig(t, files.MainCF, files.MasterCF)
 			if files.MasterCF == "" {
 				if err := os.Remove(files.MasterPath()); err != nil {
 					t.Fatal(err)

@@ -13,6 +13,7 @@ import (
 	"postraft/fsm"
 	"postraft/ops/api"
 	"postraft/ops/opstest"
+	"postraft/ops/opstest/hosttest"
 	"postraft/ops/relays/mta"
 	"postraft/ops/tables"
 )
@@ -104,11 +105,11 @@ func newBulkSite(t *testing.T, kind itemKind, c bulkCase) *bulkSite {
 	s := &bulkSite{t: t, kind: kind}
 	host := &mta.Host{}
 	if c.needsPostfix {
-		mainCF := opstest.SiteMainCF
+		mainCF := hosttest.SiteMainCF
 		if kind == byTable {
 			mainCF = strings.Replace(mainCF, "proxy:raft:aliases", "proxy:raft:aliases "+kind.join("proxy:raft:$TABLE", " "), 1)
 		}
-		host.Configure(mta.Settings{ConfigDir: opstest.PostfixConfig(t, mainCF, opstest.SiteMasterCF)})
+		host.Configure(mta.Settings{ConfigDir: hosttest.PostfixConfig(t, mainCF, hosttest.SiteMasterCF)})
 	}
 	s.node = opstest.NewNode(t, nil)
 	s.local, s.admin = serveRemote(t, s.node, func(opts *serverOptions) { opts.Postfix = host })

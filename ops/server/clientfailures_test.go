@@ -19,6 +19,7 @@ import (
 	"postraft/ops/api"
 	"postraft/ops/client"
 	"postraft/ops/opstest"
+	"postraft/ops/opstest/hosttest"
 	"postraft/ops/tables"
 )
 
@@ -27,7 +28,7 @@ import (
 func TestClient_AgentRestarts(t *testing.T) {
 	t.Parallel()
 	c := serveLocal(t, opstest.NewNode(t, nil), nil)
-	path := filepath.Join(opstest.ShortDir(t), "admin.sock")
+	path := filepath.Join(hosttest.ShortDir(t), "admin.sock")
 	// stopping accepts one connection and closes it after it has read this much. Then the socket is gone, until another agent
 	// has started.
 	stopping := func(read func(net.Conn)) {

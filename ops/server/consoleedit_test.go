@@ -15,7 +15,7 @@ import (
 	"postraft/ops/tables"
 )
 
-// newSiteDesk returns somebody who may change everything on the relay of opstest.SiteMainCF.
+// newSiteDesk returns somebody who may change everything on the relay of hosttest.SiteMainCF.
 func newSiteDesk(t *testing.T) (*localClient, *remote) {
 	return newSiteDeskWith(t, "")
 }

@@ -11,6 +11,7 @@ import (
 	"postraft/fsm"
 	"postraft/ops/api"
 	"postraft/ops/opstest"
+	"postraft/ops/opstest/hosttest"
 	"postraft/ops/relays/mta"
 	"postraft/ops/tables"
 )
@@ -86,7 +87,7 @@ func TestConsole_TraceAfterExpiry(t *testing.T) {
 
 func testConsoleTraceAfterExpiry(t *testing.T) {
 	host := &mta.Host{}
-	host.Configure(mta.Settings{ConfigDir: opstest.PostfixConfig(t, opstest.SiteMainCF, opstest.SiteMasterCF)})
+	host.Configure(mta.Settings{ConfigDir: hosttest.PostfixConfig(t, hosttest.SiteMainCF, hosttest.SiteMasterCF)})
 	n := opstest.NewNode(t, nil)
 	for _, table := range []string{"transport", "access", "clients", "headers", "aliases"} {
 		opstest.Import(t, n, table, opstest.Pairs())

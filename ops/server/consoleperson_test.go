@@ -7,6 +7,7 @@ import (
 
 	"postraft/ops/api"
 	"postraft/ops/opstest"
+	"postraft/ops/opstest/hosttest"
 	"postraft/ops/relays/mta"
 	"postraft/ops/source/sourcesync"
 )
@@ -174,7 +175,7 @@ func testConsoleDepartureWithFewRights(t *testing.T) {
 func newDepartureDesk(t *testing.T, lines string, synchronized ...string) *remote {
 	const discardService = "discard unix - - n - - discard\n"
 	host := &mta.Host{}
-	host.Configure(mta.Settings{ConfigDir: opstest.PostfixConfig(t, opstest.SiteMainCF+lines, opstest.SiteMasterCF+discardService)})
+	host.Configure(mta.Settings{ConfigDir: hosttest.PostfixConfig(t, hosttest.SiteMainCF+lines, hosttest.SiteMasterCF+discardService)})
 	n := opstest.NewNode(t, nil)
 	for _, table := range []string{"transport", "access", "clients", "headers"} {
 		opstest.Import(t, n, table, opstest.Pairs())

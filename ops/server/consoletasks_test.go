@@ -11,14 +11,15 @@ import (
 	"postraft/dict/base/testkit"
 	"postraft/ops/api"
 	"postraft/ops/opstest"
+	"postraft/ops/opstest/hosttest"
 	"postraft/ops/relays/mta"
 )
 
 // newSiteDeskWith is newSiteDesk with more lines in main.cf, and with further empty tables.
 func newSiteDeskWith(t *testing.T, lines string, names ...string) (*localClient, *remote) {
 	host := &mta.Host{}
-	mainCF := opstest.SiteMainCF + "  $relocated_maps\n" + lines + "\n"
-	host.Configure(mta.Settings{ConfigDir: opstest.PostfixConfig(t, mainCF, opstest.SiteMasterCF)})
+	mainCF := hosttest.SiteMainCF + "  $relocated_maps\n" + lines + "\n"
+	host.Configure(mta.Settings{ConfigDir: hosttest.PostfixConfig(t, mainCF, hosttest.SiteMasterCF)})
 	n := opstest.NewNode(t, nil)
 	for _, table := range append(names, "transport", "access", "clients", "headers") {
 		opstest.Import(t, n, table, opstest.Pairs())

@@ -29,7 +29,7 @@ import (
 	"postraft/ops/console/once"
 	"postraft/ops/helpdesk"
 	"postraft/ops/host/task"
-	"postraft/ops/opstest"
+	"postraft/ops/opstest/hosttest"
 	"postraft/ops/relays/mta"
 	"postraft/ops/relays/site"
 	"postraft/ops/server/apiv1"
@@ -111,7 +111,7 @@ func serverConfig(t testing.TB, n tables.Node, edit func(*serverOptions)) Config
 		IgnoredChangeWarnings: migrations.IgnoredChangeWarnings,
 	}
 	return Config{
-		SocketPath: filepath.Join(opstest.ShortDir(t), api.AdminSocket),
+		SocketPath: filepath.Join(hosttest.ShortDir(t), api.AdminSocket),
 		Logger:     opts.Logger,
 		MaxUpload:  opts.MaxUpload,
 		Proxy:      opts.Proxy,
@@ -183,7 +183,7 @@ func (c *localClient) raw(t *testing.T) *remote {
 // cutting returns a client of the same agent, whose connections break after so many bytes of a reply.
 func cutting(t *testing.T, c *localClient, after int64) *localClient {
 	t.Helper()
-	path := filepath.Join(opstest.ShortDir(t), "cut")
+	path := filepath.Join(hosttest.ShortDir(t), "cut")
 	ln, err := net.Listen("unix", path)
 	if err != nil {
 		t.Fatal(err)

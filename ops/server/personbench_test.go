@@ -7,6 +7,7 @@ import (
 
 	"postraft/ops/api"
 	"postraft/ops/opstest"
+	"postraft/ops/opstest/hosttest"
 	"postraft/ops/relays/mta"
 )
 
@@ -29,7 +30,7 @@ func BenchmarkPersonPage(b *testing.B) {
 		}
 	})
 	host := &mta.Host{}
-	host.Configure(mta.Settings{ConfigDir: opstest.PostfixConfig(b, opstest.SiteMainCF, opstest.SiteMasterCF)})
+	host.Configure(mta.Settings{ConfigDir: hosttest.PostfixConfig(b, hosttest.SiteMainCF, hosttest.SiteMasterCF)})
 	local, r := serveRemote(b, node, func(opts *serverOptions) { opts.Postfix = host })
 	r.token = token(b, local, api.Token{Name: "desk", Write: true})
 

@@ -10,6 +10,7 @@ import (
 	"postraft/fsm"
 	"postraft/ops/api"
 	"postraft/ops/opstest"
+	"postraft/ops/opstest/hosttest"
 	"postraft/ops/relays/mta"
 	"postraft/ops/service"
 	"postraft/ops/tables"
@@ -27,7 +28,7 @@ func TestProblems_ConsoleAndAPI(t *testing.T) {
 
 func testProblemsConsoleAndAPI(t *testing.T) {
 	host := &mta.Host{}
-	host.Configure(mta.Settings{ConfigDir: opstest.PostfixConfig(t, opstest.SiteMainCF, opstest.SiteMasterCF)})
+	host.Configure(mta.Settings{ConfigDir: hosttest.PostfixConfig(t, hosttest.SiteMainCF, hosttest.SiteMasterCF)})
 	n := opstest.NewNode(t, nil)
 	for _, table := range []string{"aliases", "transport"} {
 		opstest.Import(t, n, table, opstest.Pairs())

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"postraft/ops/api"
-	"postraft/ops/opstest"
+	"postraft/ops/opstest/hosttest"
 )
 
 // questionsOf returns the names of the checkboxes that confirm the warnings of a page.
@@ -41,7 +41,7 @@ func TestNearMiss_DomainInFile(t *testing.T) {
 
 func testNearMissDomainInFile(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "relay_domains")
-	opstest.WriteOldFile(t, file, "subsidiary.example\n", 0o644)
+	hosttest.WriteOldFile(t, file, "subsidiary.example\n", 0o644)
 	local, operator := newSiteDeskWith(t, "relay_domains = proxy:raft:domains, "+file)
 	tenant := operator.as(local, api.Token{Name: "tenant", Write: true, Domains: []string{"example.com"}})
 

@@ -12,6 +12,7 @@ import (
 	"postraft/dict/base/testkit"
 	"postraft/ops/api"
 	"postraft/ops/opstest"
+	"postraft/ops/opstest/hosttest"
 	"postraft/ops/service/auth"
 )
 
@@ -26,7 +27,7 @@ func TestLogOut_AllNodes(t *testing.T) {
 			records := board.Open(node.Node, filepath.Join(dir, node.Name()), slog.New(slog.DiscardHandler))
 			c.Handle(node, cluster.TopicBoard, records.Answer)
 			service := New(Config{Node: node.Node, Sources: noSources{}, Board: records})
-			opstest.RunJobs(t, records.Run, service.KeepLogouts)
+			hosttest.RunJobs(t, records.Run, service.KeepLogouts)
 			services = append(services, service)
 		}
 		secret, err := services[0].Session(auth.Operator()).CreateToken(t.Context(), api.Token{Name: "desk"})

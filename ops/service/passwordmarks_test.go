@@ -10,6 +10,7 @@ import (
 	"postraft/fsm"
 	"postraft/ops/api"
 	"postraft/ops/opstest"
+	"postraft/ops/opstest/hosttest"
 	"postraft/ops/relays/mta"
 	"postraft/ops/relays/site"
 	"postraft/ops/service"
@@ -31,7 +32,7 @@ type retiredSite struct {
 
 func newRetiredSite(t *testing.T) *retiredSite {
 	s := &retiredSite{t: t, node: opstest.NewNode(t, nil)}
-	dir := opstest.PostfixConfig(t, "smtp_sasl_password_maps = proxy:raft:logins\n", opstest.SiteMasterCF)
+	dir := hosttest.PostfixConfig(t, "smtp_sasl_password_maps = proxy:raft:logins\n", hosttest.SiteMasterCF)
 	host := &mta.Host{}
 	host.Configure(mta.Settings{ConfigDir: dir})
 	relays := site.New(site.Config{Node: s.node.Node, Postfix: host})
@@ -44,7 +45,7 @@ func newRetiredSite(t *testing.T) *retiredSite {
 	opstest.Execute(t, s.node, &tables.EditEntries{Edits: []tables.Edit{edit}})
 	s.passwordChange = s.index()
 
-	opstest.WriteOldFile(t, filepath.Join(dir, "main.cf"), "myhostname = mx.example.com\n", 0o644)
+	hosttest.WriteOldFile(t, filepath.Join(dir, "main.cf"), "myhostname = mx.example.com\n", 0o644)
 	if uses := relays.View(t.Context()).Uses("logins"); len(uses) > 0 {
 		t.Fatalf("the table still has the uses %v", uses)
 	}

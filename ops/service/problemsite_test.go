@@ -12,6 +12,7 @@ import (
 	"postraft/ops/api"
 	"postraft/ops/check/review"
 	"postraft/ops/opstest"
+	"postraft/ops/opstest/hosttest"
 	"postraft/ops/relays/mta"
 	"postraft/ops/relays/site"
 	"postraft/ops/service"
@@ -19,7 +20,7 @@ import (
 	"postraft/ops/tables"
 )
 
-// A testSite is a node whose Postfix has opstest.SiteMainCF, and the operator's session on it.
+// A testSite is a node whose Postfix has hosttest.SiteMainCF, and the operator's session on it.
 type testSite struct {
 	mirrors map[string]string
 	*service.Session
@@ -62,7 +63,7 @@ secret@other.example OK`,
 // newSite returns a site whose main.cf ends with the given lines.
 func newSite(t testing.TB, moreMainCF string) *testSite {
 	host := &mta.Host{}
-	host.Configure(mta.Settings{ConfigDir: opstest.PostfixConfig(t, opstest.SiteMainCF+moreMainCF, opstest.SiteMasterCF)})
+	host.Configure(mta.Settings{ConfigDir: hosttest.PostfixConfig(t, hosttest.SiteMainCF+moreMainCF, hosttest.SiteMasterCF)})
 	s := &testSite{t: t, node: opstest.NewNode(t, nil), log: &opstest.Log{}, mirrors: map[string]string{}}
 	logger := slog.New(slog.NewTextHandler(s.log, nil))
 	s.relays = site.New(site.Config{Node: s.node.Node, Postfix: host, Mirrors: func() map[string]string { return s.mirrors }})

@@ -19,6 +19,7 @@ import (
 	"postraft/fsm"
 	"postraft/ops/api"
 	"postraft/ops/opstest"
+	"postraft/ops/opstest/hosttest"
 	"postraft/ops/relays/mta"
 	"postraft/ops/staleness"
 	"postraft/ops/tables"
@@ -100,7 +101,7 @@ func (r *relay) editedTables() []api.StaleTable {
 }
 
 func siteConfig(t testing.TB) string {
-	return opstest.PostfixConfig(t, opstest.SiteMainCF, opstest.SiteMasterCF)
+	return hosttest.PostfixConfig(t, hosttest.SiteMainCF, hosttest.SiteMasterCF)
 }
 
 func (r *relay) status() (status api.Status) {
@@ -244,7 +245,7 @@ func TestGuard_FollowsMainCF(t *testing.T) {
 	r := startRelay(t, dir, staleness.Defer)
 	r.isCutOff.Store(true)
 	addLine := func(line string) {
-		edited := opstest.PostfixConfig(t, opstest.SiteMainCF+line+"\n", "")
+		edited := hosttest.PostfixConfig(t, hosttest.SiteMainCF+line+"\n", "")
 		if err := os.Rename(filepath.Join(edited, "main.cf"), filepath.Join(dir, "main.cf")); err != nil {
 			t.Fatal(err)
 		}

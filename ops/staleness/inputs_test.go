@@ -5,6 +5,7 @@ import (
 
 	"postraft/dict/fallback"
 	"postraft/ops/opstest"
+	"postraft/ops/opstest/hosttest"
 	"postraft/ops/relays/mta"
 )
 
@@ -29,7 +30,7 @@ func TestPlans_HasSameInputs(t *testing.T) {
 // TestGuard_HasCurrentRule ensures that a rule counts as outdated from a change of its inputs until the next refresh.
 func TestGuard_HasCurrentRule(t *testing.T) {
 	host := &mta.Host{}
-	host.Configure(mta.Settings{ConfigDir: opstest.PostfixConfig(t, "relay_recipient_maps = proxy:raft:recipients\n", "")})
+	host.Configure(mta.Settings{ConfigDir: hosttest.PostfixConfig(t, "relay_recipient_maps = proxy:raft:recipients\n", "")})
 	instances, _, err := host.LastGood(t.Context(), mta.InUse, nil)
 	if len(instances) != 1 {
 		t.Fatalf("the host has %d instances: %v", len(instances), err)

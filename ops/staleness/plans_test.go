@@ -9,7 +9,7 @@ import (
 
 	"postraft/dict/base/testkit"
 	"postraft/dict/stale"
-	"postraft/ops/opstest"
+	"postraft/ops/opstest/hosttest"
 	"postraft/ops/staleness"
 )
 
@@ -34,13 +34,13 @@ func TestPlans_UnreadableMainCF(t *testing.T) {
 // TestPlans_FollowLocalDomains ensures that the rule changes with a local table of domains, although main.cf does not.
 func TestPlans_FollowLocalDomains(t *testing.T) {
 	t.Parallel()
-	dir := opstest.PostfixConfig(t, opstest.SiteMainCF+"virtual_alias_domains = texthash:$config_directory/domains\n", opstest.SiteMasterCF)
-	opstest.WriteOldFile(t, filepath.Join(dir, "domains"), "old.test x\n", 0o644)
+	dir := hosttest.PostfixConfig(t, hosttest.SiteMainCF+"virtual_alias_domains = texthash:$config_directory/domains\n", hosttest.SiteMasterCF)
+	hosttest.WriteOldFile(t, filepath.Join(dir, "domains"), "old.test x\n", 0o644)
 	r := startRelay(t, dir, staleness.Defer)
 	r.isCutOff.Store(true)
 	r.expect(t, "aliases", "@old.test", stale.ErrUnknownRecipient)
 
-	opstest.WriteOldFile(t, filepath.Join(dir, "domains"), "newer.test x\n", 0o644)
+	hosttest.WriteOldFile(t, filepath.Join(dir, "domains"), "newer.test x\n", 0o644)
 	r.awaitRefresh(t)
 	r.expect(t, "aliases", "@newer.test", stale.ErrUnknownRecipient)
 	r.expect(t, "aliases", "@old.test", nil)

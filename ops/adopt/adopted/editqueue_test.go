@@ -8,14 +8,14 @@ import (
 	"time"
 
 	"postraft/ops/adopt/adoptedfile"
-	"postraft/ops/opstest"
+	"postraft/ops/opstest/hosttest"
 )
 
 // TestMonitor_AwaitMerge ensures that a lookup after postmap waits until the merge has ended, but not for a merge that takes long.
 func TestMonitor_AwaitMerge(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "virtual")
-	opstest.WriteOldFile(t, path, "a 1\n", 0o644)
-	opstest.WriteOldFile(t, path+".db", "edited", 0o644)
+	hosttest.WriteOldFile(t, path, "a 1\n", 0o644)
+	hosttest.WriteOldFile(t, path+".db", "edited", 0o644)
 	original := adoptedfile.Original{Table: "virtual", Path: path, IndexedAs: "hash:" + path, HasBase: true}
 
 	for _, mergeTime := range []time.Duration{time.Second, time.Minute} {
@@ -53,8 +53,8 @@ func TestEditQueue_PartialPolls(t *testing.T) {
 	m := &Monitor{edits: newEditQueue()}
 	m.edits.setFiles(originals, time.Now())
 	for _, original := range originals {
-		opstest.WriteOldFile(t, original.Path, "a 1\n", 0o644)
-		opstest.WriteOldFile(t, original.Path+".db", "edited", 0o644)
+		hosttest.WriteOldFile(t, original.Path, "a 1\n", 0o644)
+		hosttest.WriteOldFile(t, original.Path+".db", "edited", 0o644)
 	}
 
 	m.edits.pollPath(filepath.Join(dir, "a.db"), time.Now())
@@ -76,7 +76,7 @@ func TestEditQueue_TextThatNeverSettles(t *testing.T) {
 	start := time.Now()
 	q.setFiles([]adoptedfile.Original{{Table: "bans", Path: path, HasBase: true}}, start)
 	for elapsed := time.Duration(0); elapsed <= maxWriteTime; elapsed += time.Second {
-		opstest.WriteOldFile(t, path, strings.Repeat("\n", 1+int(elapsed.Seconds())), 0o644)
+		hosttest.WriteOldFile(t, path, strings.Repeat("\n", 1+int(elapsed.Seconds())), 0o644)
 		now := start.Add(elapsed)
 		q.poll(now)
 		due := q.due(now, nil)

@@ -12,7 +12,7 @@ import (
 	"postraft/dict"
 	"postraft/fsm"
 	"postraft/ops/adopt/migration"
-	"postraft/ops/opstest"
+	"postraft/ops/opstest/hosttest"
 	"postraft/ops/relays/mta"
 	"postraft/ops/route/conf"
 )
@@ -46,12 +46,12 @@ func TestUnreadableMirrorFindings(t *testing.T) {
 	if err != nil {
 		t.Skip("needs the account daemon")
 	}
-	dir := opstest.ShortDir(t)
+	dir := hosttest.ShortDir(t)
 	mirror := "lmdb:" + filepath.Join(dir, "boxes")
 	in := instanceWith(t, dir, map[string]string{"virtual_mailbox_maps": mirror, "mail_owner": owner.Username})
 	in.setup.Mirrors = map[string]string{mirror: "boxes"}
 	database := filepath.Join(dir, "boxes.lmdb")
-	opstest.WriteOldFile(t, database, "", 0o644)
+	hosttest.WriteOldFile(t, database, "", 0o644)
 	for mode, want := range map[os.FileMode]int{0o644: 0, 0o600: 1} {
 		if err := errors.Join(os.Chmod(dir, 0o755), os.Chmod(database, mode)); err != nil {
 			t.Fatal(err)
@@ -65,7 +65,7 @@ func TestUnreadableMirrorFindings(t *testing.T) {
 // TestRetypedMirrorFindings ensures that a mirror or a stamp is reported exactly if Postfix names it with a type that the agent lacks.
 func TestRetypedMirrorFindings(t *testing.T) {
 	dir := t.TempDir()
-	opstest.WriteOldFile(t, filepath.Join(dir, "rules.stamp.db"), "", 0o644)
+	hosttest.WriteOldFile(t, filepath.Join(dir, "rules.stamp.db"), "", 0o644)
 	for tables, want := range map[string]int{
 		"hash:DIR/boxes hash:DIR/rules.stamp regexp:DIR/rules lmdb:DIR/other": 0,
 

@@ -17,6 +17,7 @@ import (
 	"postraft/ops/api"
 	"postraft/ops/check/review"
 	"postraft/ops/opstest"
+	"postraft/ops/opstest/hosttest"
 	"postraft/ops/relays/site"
 	"postraft/ops/service"
 	"postraft/ops/service/auth"
@@ -327,7 +328,7 @@ func TestMonitor_LateDeployment(t *testing.T) {
 func TestMonitor_EditThatBounces(t *testing.T) {
 	const staff = "frank@example.com frank@example.net\n"
 	r := newMergingRelay(t, "texthash", staff)
-	r.write("master.cf", opstest.SiteMasterCF+"proxywrite unix - - n - 1 postraft_proxymap\n")
+	r.write("master.cf", hosttest.SiteMasterCF+"proxywrite unix - - n - 1 postraft_proxymap\n")
 	r.check()
 	r.edit(staff + "payroll@example.com frnak@example.com\n")
 	if report := r.merge(api.MergeRequest{}); len(report.Last.Problems) != 1 {

@@ -18,7 +18,7 @@ import (
 	"postraft/ops/adopt/adoptedfile"
 	"postraft/ops/adopt/migration"
 	"postraft/ops/api"
-	"postraft/ops/opstest"
+	"postraft/ops/opstest/hosttest"
 	"postraft/ops/postfix/catalog"
 	"postraft/ops/relays/mta"
 	"postraft/ops/relays/site"
@@ -98,7 +98,7 @@ func newMonitoredRelay(t *testing.T, posts *board.Board) *monitoredRelay {
 }
 
 func (r *monitoredRelay) write(name, text string) {
-	opstest.WriteOldFile(r.t, filepath.Join(r.dir, name), text, 0o644)
+	hosttest.WriteOldFile(r.t, filepath.Join(r.dir, name), text, 0o644)
 }
 
 func (r *monitoredRelay) writeRecord(record migration.Record) {

@@ -17,6 +17,7 @@ import (
 	"postraft/ops/adopt/filemerge"
 	"postraft/ops/api"
 	"postraft/ops/opstest"
+	"postraft/ops/opstest/hosttest"
 	"postraft/ops/tables"
 	"postraft/proxy/postcmd"
 )
@@ -40,7 +41,7 @@ func newHost(t *testing.T) *host {
 	}
 	h := &host{T: t, node: opstest.NewNode(t, nil), store: Store(t.TempDir()), configDir: t.TempDir(), clock: time.Now().Add(time.Hour)}
 	h.path = filepath.Join(t.TempDir(), "virtual")
-	opstest.WriteOldFile(t, filepath.Join(h.configDir, "main.cf"), "myhostname = mx.example.com\n", 0o644)
+	hosttest.WriteOldFile(t, filepath.Join(h.configDir, "main.cf"), "myhostname = mx.example.com\n", 0o644)
 	return h
 }
 

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"postraft/ops/api"
-	"postraft/ops/opstest"
+	"postraft/ops/opstest/hosttest"
 	"postraft/ops/route/conf"
 )
 
@@ -14,7 +14,7 @@ import (
 func TestOriginalsReadBy(t *testing.T) {
 	const masterCF = "smtp inet n - n - - smtpd\nrewrite unix - - n - - trivial-rewrite\nvirtual unix - n n - - virtual\n"
 	path := filepath.Join(t.TempDir(), "virtual")
-	opstest.WriteOldFile(t, path, "", 0o644)
+	hosttest.WriteOldFile(t, path, "", 0o644)
 	table := "hash:" + path
 	originals := []api.AdoptedFile{{Table: "mx_virtual", Path: path}}
 	for name, test := range map[string]struct {
@@ -28,7 +28,7 @@ func TestOriginalsReadBy(t *testing.T) {
 		"migrated back":   {parameter: "virtual_alias_maps", record: Record{State: Reverted}},
 	} {
 		dir := t.TempDir()
-		opstest.WriteOldFile(t, filepath.Join(dir, RecordFile), string(test.record.Bytes()), 0o644)
+		hosttest.WriteOldFile(t, filepath.Join(dir, RecordFile), string(test.record.Bytes()), 0o644)
 		config := conf.Load(conf.Source{Dir: dir, Parameters: map[string]string{test.parameter: "proxy:" + table}, MasterCF: masterCF})
 		if got := originalsReadBy(config, originals); !maps.Equal(got, test.want) {
 			t.Errorf("%s: got %v, want %v", name, got, test.want)

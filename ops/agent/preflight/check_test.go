@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"postraft/ops/agent/config"
-	"postraft/ops/opstest"
+	"postraft/ops/opstest/hosttest"
 )
 
 // TestLevels ensures that each level of the checks reports its own faults and those of the previous levels, but no others.
@@ -19,10 +19,10 @@ func TestLevels(t *testing.T) {
 		"snapshot_dir = /nonexistent": {check: 1},
 		"http = 127.0.0.1:7950":       {check: 1},
 	} {
-		dir := opstest.ShortDir(t)
+		dir := hosttest.ShortDir(t)
 		valid := fmt.Sprintf("name = mx1\nbind = 127.0.0.1:7950\ndata_dir = %[1]s/data\nrun_dir = %[1]s/run\nsecret_file = %[1]s/secret\n", dir)
-		opstest.WriteOldFile(t, dir+"/postraft.cf", valid+line+"\n", 0o644)
-		opstest.WriteOldFile(t, dir+"/secret", "c2VjcmV0c2VjcmV0c2VjcmV0c2VjcmV0c2VjcmV0MTI=\n", 0o600)
+		hosttest.WriteOldFile(t, dir+"/postraft.cf", valid+line+"\n", 0o644)
+		hosttest.WriteOldFile(t, dir+"/secret", "c2VjcmV0c2VjcmV0c2VjcmV0c2VjcmV0c2VjcmV0MTI=\n", 0o600)
 		settings := config.New()
 		loadErr := settings.Load([]string{"POSTRAFT_CONFIG=" + dir + "/postraft.cf"})
 

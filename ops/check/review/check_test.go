@@ -11,7 +11,7 @@ import (
 	"postraft/dict/base/testkit"
 	"postraft/fsm"
 	"postraft/ops/api"
-	"postraft/ops/opstest"
+	"postraft/ops/opstest/hosttest"
 	"postraft/ops/service/auth"
 	"postraft/ops/tables"
 )
@@ -94,7 +94,7 @@ func TestCheck_HealthySites(t *testing.T) {
 	})
 	testkit.Simulate(t, func(t *testing.T) {
 		r := startRelays(t, "mydestination = host.example\n")[0]
-		r.write("master.cf", opstest.SiteMasterCF+"local unix - n n - - local\n", 0o644)
+		r.write("master.cf", hosttest.SiteMasterCF+"local unix - n n - - local\n", 0o644)
 		r.node.Put("aliases", "admin@example.com", "root@host.example")
 		r.node.Put("aliases", "typo@example.com", "no-such-account@host.example")
 		found := r.check()

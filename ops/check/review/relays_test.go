@@ -20,6 +20,7 @@ import (
 	"postraft/ops/check/review"
 	"postraft/ops/host/task"
 	"postraft/ops/opstest"
+	"postraft/ops/opstest/hosttest"
 	"postraft/ops/relays/mta"
 	"postraft/ops/relays/site"
 	"postraft/ops/service"
@@ -54,7 +55,7 @@ const (
 	unreadable = "?"
 )
 
-// startRelays starts one node for each text, which is added to opstest.SiteMainCF. The tables have no problems.
+// startRelays starts one node for each text, which is added to hosttest.SiteMainCF. The tables have no problems.
 func startRelays(t *testing.T, mainCFs ...string) []relay {
 	c := opstest.NewRelayCluster(t, len(mainCFs))
 	var relays []relay
@@ -67,7 +68,7 @@ func startRelays(t *testing.T, mainCFs ...string) []relay {
 				t.Fatal(err)
 			}
 		default:
-			r.dir = opstest.PostfixConfig(t, opstest.SiteMainCF+mainCFs[i], opstest.SiteMasterCF)
+			r.dir = hosttest.PostfixConfig(t, hosttest.SiteMainCF+mainCFs[i], hosttest.SiteMasterCF)
 		}
 		host := &mta.Host{}
 		host.Configure(mta.Settings{ConfigDir: r.dir})
@@ -92,7 +93,7 @@ func startRelays(t *testing.T, mainCFs ...string) []relay {
 		c.Handle(node, cluster.TopicBoard, posts.Answer)
 		c.Handle(node, cluster.TopicRelay, r.reviewer.RelayHandler())
 		watch := func(ctx context.Context) { host.Run(ctx, &task.Warnings{Logger: logger}) }
-		opstest.RunJobs(t, watch, posts.Run, guard.Run, profiles.Run)
+		hosttest.RunJobs(t, watch, posts.Run, guard.Run, profiles.Run)
 		relays = append(relays, r.as(auth.Operator()))
 	}
 
@@ -128,7 +129,7 @@ func (r relay) asDelegate() relay {
 }
 
 func (r relay) write(name, text string, mode os.FileMode) {
-	opstest.WriteOldFile(r.t, filepath.Join(r.dir, name), text, mode)
+	hosttest.WriteOldFile(r.t, filepath.Join(r.dir, name), text, mode)
 }
 
 func (r relay) setPolicy(table string, policy dict.ProblemPolicy) {

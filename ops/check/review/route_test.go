@@ -12,7 +12,7 @@ import (
 	"postraft/dict/base/testkit"
 	"postraft/fsm"
 	"postraft/ops/api"
-	"postraft/ops/opstest"
+	"postraft/ops/opstest/hosttest"
 	"postraft/ops/route"
 	"postraft/ops/service/auth"
 	"postraft/ops/tables"
@@ -86,7 +86,7 @@ func TestRoute_Tokens(t *testing.T) {
 		const sales = "sales@example.com"
 		r := startRelays(t, "")[0]
 		delegate, reader := r.asDelegate(), r.as(auth.Holder(api.Token{Name: "reader"}))
-		otherDir := opstest.PostfixConfig(t, opstest.SiteMainCF, opstest.SiteMasterCF)
+		otherDir := hosttest.PostfixConfig(t, hosttest.SiteMainCF, hosttest.SiteMasterCF)
 		for mail, refused := range map[route.Mail]relay{
 			{To: "eve@other.example"}:         delegate,
 			{To: sales, From: "sam@far.test"}: delegate,

@@ -12,6 +12,7 @@ import (
 	"postraft/ops/api"
 	"postraft/ops/check/review"
 	"postraft/ops/opstest"
+	"postraft/ops/opstest/hosttest"
 	"postraft/ops/postfix/catalog"
 	"postraft/ops/postfix/parameter"
 	"postraft/ops/relays/mta"
@@ -55,7 +56,7 @@ func setupUsing(t *testing.T, use, table string) mta.Setup {
 		parameters[use] = table
 	}
 	const agents = "local unix - n n - - local\nvirtual unix - n n - - virtual\n"
-	config := conf.Load(conf.Source{Parameters: parameters, MasterCF: opstest.SiteMasterCF + agents})
+	config := conf.Load(conf.Source{Parameters: parameters, MasterCF: hosttest.SiteMasterCF + agents})
 	return mta.Setup{Config: config}
 }
 

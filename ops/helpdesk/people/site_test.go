@@ -17,6 +17,7 @@ import (
 	"postraft/ops/helpdesk"
 	"postraft/ops/helpdesk/people"
 	"postraft/ops/opstest"
+	"postraft/ops/opstest/hosttest"
 	"postraft/ops/relays/mta"
 	relaysite "postraft/ops/relays/site"
 	"postraft/ops/service"
@@ -92,7 +93,7 @@ var sharedHost = sync.OnceValues(func() (*mta.Host, error) {
 	}
 	files := map[string]string{
 		"main.cf":   strings.ReplaceAll(mainCF, "{dir}", postfixDir),
-		"master.cf": opstest.SiteMasterCF + "local unix - n n - - local\n",
+		"master.cf": hosttest.SiteMasterCF + "local unix - n n - - local\n",
 		"aliases":   "dd@x.test dave@x.test\nfiled@x.test dave, erin\nbare ida, erin\n",
 		"users":     "boss@x.test OK\nhugo-ann@x.test OK\n",
 		"members":   "gina@x.test\nerin@x.test\n",

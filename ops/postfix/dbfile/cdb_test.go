@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"postraft/dict"
-	"postraft/ops/opstest"
+	"postraft/ops/opstest/hosttest"
 	"postraft/proxy/postcmd"
 )
 
@@ -17,7 +17,7 @@ import (
 func build(t *testing.T, postfix postcmd.Postfix, command, tableType, text string) dict.Name {
 	t.Helper()
 	name := dict.Name{Type: tableType, Map: filepath.Join(t.TempDir(), "table")}
-	opstest.WriteOldFile(t, name.Map, text, 0o644)
+	hosttest.WriteOldFile(t, name.Map, text, 0o644)
 	words := append(strings.Fields(command), name.String())
 	if _, stderr, err := postfix(t.Context(), words[0], nil, words[1:]...); err != nil {
 		t.Fatal(err, stderr)
@@ -30,7 +30,7 @@ func build(t *testing.T, postfix postcmd.Postfix, command, tableType, text strin
 
 // TestList_CDB ensures that a cdb database has the same entries as an lmdb database from the same text, which postmap(1) lists.
 func TestList_CDB(t *testing.T) {
-	postfix := postcmd.Commands(opstest.PostfixConfig(t, "", ""))
+	postfix := postcmd.Commands(hosttest.PostfixConfig(t, "", ""))
 	const entries = "Ann@example.com a,  b\n\"q t\"@example.com c\n  d\nann@example.com repeated\nzoë e\n"
 	for _, test := range []struct{ command, text string }{
 		{command: "postmap", text: entries},
@@ -56,7 +56,7 @@ func TestList_CDB(t *testing.T) {
 
 // TestListCDB_Damaged ensures that a truncated database is an error, and that no damaged byte makes an entry disappear silently.
 func TestListCDB_Damaged(t *testing.T) {
-	postfix := postcmd.Commands(opstest.PostfixConfig(t, "", ""))
+	postfix := postcmd.Commands(hosttest.PostfixConfig(t, "", ""))
 	database, err := os.ReadFile(FileOf(build(t, postfix, "postmap", "cdb", "a 1\nb 2\nc 3\n").String()))
 	if err != nil {
 		t.Fatal(err)

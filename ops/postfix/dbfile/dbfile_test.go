@@ -4,13 +4,13 @@ import (
 	"testing"
 
 	"postraft/dict"
-	"postraft/ops/opstest"
+	"postraft/ops/opstest/hosttest"
 	"postraft/proxy/postcmd"
 )
 
 // TestList_Aliases ensures that a listing recognizes a database of postalias(1) exactly when a lookup of its marker does.
 func TestList_Aliases(t *testing.T) {
-	postfix := postcmd.Commands(opstest.PostfixConfig(t, "", ""))
+	postfix := postcmd.Commands(hosttest.PostfixConfig(t, "", ""))
 	for _, test := range []struct {
 		command   string
 		text      string

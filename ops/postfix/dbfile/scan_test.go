@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"postraft/dict"
-	"postraft/ops/opstest"
+	"postraft/ops/opstest/hosttest"
 	"postraft/proxy/postcmd"
 )
 
@@ -16,7 +16,7 @@ func TestScan(t *testing.T) {
 	if _, err := exec.LookPath(postcmd.PostfixCommand("postmap")); err != nil {
 		t.Skip("postmap is not installed")
 	}
-	configDir := opstest.PostfixConfig(t, "myhostname = mx.example.com\n", "")
+	configDir := hosttest.PostfixConfig(t, "myhostname = mx.example.com\n", "")
 	want := map[string]string{"ann": "a, b", "\"b\tc\"@example.com": "x\ty"}
 	errStop := errors.New("stop")
 	for _, tableType := range []string{"hash", "btree", "lmdb", "cdb"} {

@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"postraft/dict/maincf"
-	"postraft/ops/opstest"
+	"postraft/ops/opstest/hosttest"
 	"postraft/ops/postfix/frontend"
 )
 
@@ -36,7 +36,7 @@ type host struct {
 }
 
 func newHost(t *testing.T) host {
-	dir := opstest.ShortDir(t)
+	dir := hosttest.ShortDir(t)
 	var errs []error
 	for _, name := range []string{"sbin", "run", "other", "empty", "queue/private"} {
 		errs = append(errs, os.MkdirAll(filepath.Join(dir, name), 0o755))

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"postraft/ops/opstest"
+	"postraft/ops/opstest/hosttest"
 	"postraft/ops/relays/mta"
 	"postraft/ops/route/conf"
 	"postraft/proxy/postcmd"
@@ -17,7 +17,7 @@ import (
 // configOf returns the configuration that two texts describe.
 func configOf(t *testing.T, mainCF, masterCF string) *conf.Config {
 	t.Helper()
-	loaded, err := mta.LoadOffline(t.Context(), opstest.PostfixConfig(t, "alias_maps =\n"+mainCF+"\n", masterCF))
+	loaded, err := mta.LoadOffline(t.Context(), hosttest.PostfixConfig(t, "alias_maps =\n"+mainCF+"\n", masterCF))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -35,7 +35,7 @@ func TestDatabases(t *testing.T) {
 		"header_checks = hash:/t.stamp":                          "",
 	} {
 		var commands []string
-		for _, database := range mta.Databases(configOf(t, mainCF, opstest.SiteMasterCF)) {
+		for _, database := range mta.Databases(configOf(t, mainCF, hosttest.SiteMasterCF)) {
 			commands = append(commands, database.Command())
 		}
 		if got := strings.Join(commands, "; "); got != want {
@@ -50,9 +50,9 @@ func TestDatabase_State(t *testing.T) {
 		t.Skip("needs Postfix")
 	}
 	path := filepath.Join(t.TempDir(), "virtual")
-	config := configOf(t, "virtual_alias_maps = hash:"+path, opstest.SiteMasterCF)
+	config := configOf(t, "virtual_alias_maps = hash:"+path, hosttest.SiteMasterCF)
 	database := mta.Databases(config)[0]
-	opstest.WriteOldFile(t, path, "a 1\n", 0o644)
+	hosttest.WriteOldFile(t, path, "a 1\n", 0o644)
 	if got := database.State(t.Context()); got != mta.NeverCompiled {
 		t.Errorf("before postmap: got %v", got)
 	}
@@ -69,7 +69,7 @@ func TestDatabase_State(t *testing.T) {
 		{text: "a 2\n", newerBy: time.Minute, want: mta.Outdated},
 		{text: "# comment\na 1\n", newerBy: time.Minute, want: mta.Touched},
 	} {
-		opstest.WriteOldFile(t, path, test.text, 0o644)
+		hosttest.WriteOldFile(t, path, test.text, 0o644)
 		if err := errors.Join(os.Chtimes(database.Compiled, compiled, compiled), os.Chtimes(path, compiled, compiled.Add(test.newerBy))); err != nil {
 			t.Fatal(err)
 		}

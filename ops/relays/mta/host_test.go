@@ -13,7 +13,7 @@ import (
 
 	"postraft/dict/base/testkit"
 	"postraft/ops/host/task"
-	"postraft/ops/opstest"
+	"postraft/ops/opstest/hosttest"
 	"postraft/ops/relays/mta"
 )
 
@@ -25,11 +25,11 @@ type relay struct {
 	warnings *task.Warnings
 }
 
-// newRelay returns a relay with opstest.SiteMainCF that has yet to start. It needs no Postfix.
+// newRelay returns a relay with hosttest.SiteMainCF that has yet to start. It needs no Postfix.
 func newRelay(t *testing.T) *relay {
 	r := &relay{t: t, settings: mta.Settings{ConfigDir: t.TempDir(), DataDir: t.TempDir()}}
-	r.write("main.cf", opstest.SiteMainCF)
-	r.write("master.cf", opstest.SiteMasterCF)
+	r.write("main.cf", hosttest.SiteMainCF)
+	r.write("master.cf", hosttest.SiteMasterCF)
 	return r
 }
 
@@ -38,7 +38,7 @@ func (r *relay) start() {
 	host := &mta.Host{PollInterval: 20 * time.Millisecond}
 	warnings := &task.Warnings{Logger: slog.New(slog.DiscardHandler)}
 	host.Configure(r.settings)
-	opstest.RunJobs(r.t, func(ctx context.Context) { host.Run(ctx, warnings) })
+	hosttest.RunJobs(r.t, func(ctx context.Context) { host.Run(ctx, warnings) })
 	r.host = host
 	r.warnings = warnings
 }
@@ -49,7 +49,7 @@ func (r *relay) path(name string) string {
 
 // write replaces a file atomically, so that the Host never sees a part of it.
 func (r *relay) write(name, text string) {
-	opstest.WriteOldFile(r.t, r.path("new"), text, 0o644)
+	hosttest.WriteOldFile(r.t, r.path("new"), text, 0o644)
 	if err := os.Rename(r.path("new"), r.path(name)); err != nil {
 		r.t.Fatal(err)
 	}
@@ -121,7 +121,7 @@ func TestHost_KeepsLastGood(t *testing.T) {
 				t.Helper()
 				r.awaitWarning("uses the last good one")
 				instance, fault := r.lastGood()
-				if instance.Config.Value("relay_domains") != "proxy:raft:domains" || instance.Snapshot.MasterCF != opstest.SiteMasterCF {
+				if instance.Config.Value("relay_domains") != "proxy:raft:domains" || instance.Snapshot.MasterCF != hosttest.SiteMasterCF {
 					t.Errorf("the last good snapshot is lost: %+v", instance.Snapshot.Files)
 				}
 				if fault == nil || strings.Contains(fault.Error(), "secret") {
@@ -135,7 +135,7 @@ func TestHost_KeepsLastGood(t *testing.T) {
 			r.start()
 			expectLastGood()
 
-			r.write("master.cf", opstest.SiteMasterCF)
+			r.write("master.cf", hosttest.SiteMasterCF)
 			r.write("main.cf", edited)
 			r.awaitWarning("")
 			if instance, fault := r.lastGood(); fault != nil || instance.Config.Value("relay_domains") != "edited" {
@@ -149,7 +149,7 @@ func TestHost_KeepsLastGood(t *testing.T) {
 func TestHost_NeverGood(t *testing.T) {
 	t.Parallel()
 	r := newRelay(t)
-	r.write("master.cf", opstest.SiteMasterCF+"typo\n")
+	r.write("master.cf", hosttest.SiteMasterCF+"typo\n")
 	r.start()
 	r.awaitWarning("master.cf:12")
 	if instance, _ := r.lastGood(); instance.Config.Transport("mailman") == nil {

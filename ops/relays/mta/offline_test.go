@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"postraft/dict/maincf"
-	"postraft/ops/opstest"
+	"postraft/ops/opstest/hosttest"
 	"postraft/ops/postfix"
 )
 
@@ -68,7 +68,7 @@ transport_maps = hash:$config_directory/transport $typo
 
 // TestLoadOffline_UnusablePostconf ensures that the built-in defaults stand in, and that the caller learns of it.
 func TestLoadOffline_UnusablePostconf(t *testing.T) {
-	dir := writeConfig(t, postfix.Files{MainCF: opstest.SiteMainCF, MasterCF: opstest.SiteMasterCF})
+	dir := writeConfig(t, postfix.Files{MainCF: hosttest.SiteMainCF, MasterCF: hosttest.SiteMasterCF})
 	t.Setenv("TMPDIR", filepath.Join(dir, "missing"))
 	t.Setenv("MAIL_CONFIG", dir)
 	loaded, err := LoadOffline(t.Context(), "")

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"testing"
 
-	"postraft/ops/opstest"
+	"postraft/ops/opstest/hosttest"
 	"postraft/ops/relays/mta"
 )
 
@@ -21,7 +21,7 @@ func TestHost_InstancesToReload(t *testing.T) {
 		{service: "second unix n - n - 0 cleanup -o header_checks=regexp:/m/t\n", want: 1},
 	} {
 		var host mta.Host
-		host.Configure(mta.Settings{ConfigDir: opstest.PostfixConfig(t, test.mainCF, opstest.SiteMasterCF+test.service)})
+		host.Configure(mta.Settings{ConfigDir: hosttest.PostfixConfig(t, test.mainCF, hosttest.SiteMasterCF+test.service)})
 		if dirs, isComplete := host.InstancesToReload(t.Context(), "regexp:/m/t"); len(dirs) != test.want || !isComplete {
 			t.Errorf("%+v: got %q, complete: %v", test, dirs, isComplete)
 		}
@@ -34,7 +34,7 @@ func TestHost_Scopes(t *testing.T) {
 	secondary := newRelay(t)
 	secondary.write("main.cf", "header_checks = regexp:/m/t\n")
 	secondary.write("master.cf", "smtp inet n - n - - smtpd\n")
-	primary := opstest.PostfixConfig(t, "multi_instance_directories = "+secondary.settings.ConfigDir+"\n", opstest.SiteMasterCF)
+	primary := hosttest.PostfixConfig(t, "multi_instance_directories = "+secondary.settings.ConfigDir+"\n", hosttest.SiteMasterCF)
 	both := []string{primary, secondary.settings.ConfigDir}
 	var host mta.Host
 	host.Configure(mta.Settings{ConfigDir: primary})

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"postraft/ops/opstest"
+	"postraft/ops/opstest/hosttest"
 	"postraft/ops/relays/mta"
 	"postraft/proxy/postcmd"
 )
@@ -27,7 +27,7 @@ func TestSNITables(t *testing.T) {
 	} {
 		mainCF := "tls_server_sni_maps = hash:/sni proxy:hash:/sni texthash:/text\n" + test.mainCF
 		var commands []string
-		for _, table := range mta.SNITables(configOf(t, mainCF, opstest.SiteMasterCF+test.addedService)) {
+		for _, table := range mta.SNITables(configOf(t, mainCF, hosttest.SiteMasterCF+test.addedService)) {
 			commands = append(commands, table.Command())
 		}
 		if got := strings.Join(commands, "; "); got != test.want {
@@ -55,7 +55,7 @@ func newSNISite(t *testing.T) sniSite {
 		cert: filepath.Join(dir, "cert"),
 	}
 	s.line = "Mail.example.org " + key + ", " + s.cert + "\n"
-	config := configOf(t, "smtpd_tls_security_level = may\ntls_server_sni_maps = hash:"+s.text, opstest.SiteMasterCF)
+	config := configOf(t, "smtpd_tls_security_level = may\ntls_server_sni_maps = hash:"+s.text, hosttest.SiteMasterCF)
 	s.configDir = config.Dir()
 	s.table = mta.SNITables(config)[0]
 

@@ -3,15 +3,15 @@ package mta_test
 import (
 	"testing"
 
-	"postraft/ops/opstest"
+	"postraft/ops/opstest/hosttest"
 	"postraft/ops/relays/mta"
 )
 
 // TestMayNeedTable ensures that a table is ruled out only if a known configuration does not name it anywhere.
 func TestMayNeedTable(t *testing.T) {
 	mainCF := "alias_maps =\nname = virtual\nvirtual_alias_maps = proxy:raft:$name, hash:/local\ncanonical_maps = unionmap:{proxy:raft:member}\n"
-	masterCF := opstest.SiteMasterCF + "587 inet n - n - - smtpd -o smtpd_sender_login_maps=proxy:raft:logins\n"
-	dir := opstest.PostfixConfig(t, mainCF, masterCF)
+	masterCF := hosttest.SiteMasterCF + "587 inet n - n - - smtpd -o smtpd_sender_login_maps=proxy:raft:logins\n"
+	dir := hosttest.PostfixConfig(t, mainCF, masterCF)
 	var host mta.Host
 	host.Configure(mta.Settings{ConfigDir: dir})
 	// Without this, a slow machine would leave the first answers in doubt.

@@ -5,6 +5,7 @@ import (
 
 	"postraft/fsm"
 	"postraft/ops/opstest"
+	"postraft/ops/opstest/hosttest"
 	"postraft/ops/relays/mta"
 	"postraft/ops/relays/site"
 	"postraft/ops/tables"
@@ -15,7 +16,7 @@ func TestPasswordMarks_FollowTable(t *testing.T) {
 	t.Parallel()
 	node := opstest.NewNode(t, nil)
 	host := &mta.Host{}
-	host.Configure(mta.Settings{ConfigDir: opstest.PostfixConfig(t, "", opstest.SiteMasterCF)})
+	host.Configure(mta.Settings{ConfigDir: hosttest.PostfixConfig(t, "", hosttest.SiteMasterCF)})
 	relays := site.New(site.Config{Node: node.Node, Postfix: host})
 	want := func(table string, isInForce bool, droppedAt uint64) {
 		t.Helper()

@@ -9,6 +9,7 @@ import (
 	"postraft/dict/base/testkit"
 	"postraft/fsm"
 	"postraft/ops/opstest"
+	"postraft/ops/opstest/hosttest"
 	"postraft/ops/relays/mta"
 	"postraft/ops/relays/site"
 	"postraft/ops/tables"
@@ -28,7 +29,7 @@ func TestPasswordMarks_Shared(t *testing.T) {
 		node := tables.Node{Node: remaining.node.Node}
 		opstest.Import(t, node, "logins", opstest.Pairs("[smtp.example.com]", "relay:invented"))
 		settle()
-		user.write("main.cf", opstest.SiteMainCF)
+		user.write("main.cf", hosttest.SiteMainCF)
 		settle()
 		if err := user.node.Leave(t.Context()); err != nil {
 			t.Fatal(err)
@@ -55,7 +56,7 @@ func TestPasswordMarks_DroppedInUse(t *testing.T) {
 		node := tables.Node{Node: user.node.Node}
 		importLogins := func() { opstest.Import(t, node, "logins", opstest.Pairs("[smtp.example.com]", "relay:invented")) }
 		configure := func(text string) {
-			user.write("main.cf", opstest.SiteMainCF+text)
+			user.write("main.cf", hosttest.SiteMainCF+text)
 			user.View(t.Context())
 		}
 		importLogins()
@@ -86,9 +87,9 @@ func TestPasswordMarks_Restart(t *testing.T) {
 	dataDir := t.TempDir()
 	start := func(mainCF string) (*site.Site, *board.Board) {
 		host := &mta.Host{}
-		host.Configure(mta.Settings{ConfigDir: opstest.PostfixConfig(t, mainCF, opstest.SiteMasterCF)})
+		host.Configure(mta.Settings{ConfigDir: hosttest.PostfixConfig(t, mainCF, hosttest.SiteMasterCF)})
 		posts := board.Open(node.Node, filepath.Join(dataDir, board.FileName), slog.New(slog.DiscardHandler))
-		opstest.RunJobs(t, posts.Run)
+		hosttest.RunJobs(t, posts.Run)
 		return site.New(site.Config{Node: node.Node, Board: posts, Postfix: host}), posts
 	}
 

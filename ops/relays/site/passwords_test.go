@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"postraft/ops/opstest"
+	"postraft/ops/opstest/hosttest"
 	"postraft/ops/postfix/catalog"
 	"postraft/ops/relays/mta"
 	"postraft/ops/relays/site"
@@ -47,7 +48,7 @@ func TestUses_Passwords(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			expand := strings.NewReplacer("FILES", files).Replace
 			host := &mta.Host{}
-			dir := opstest.PostfixConfig(t, expand(test.mainCF)+"\n", opstest.SiteMasterCF+expand(test.masterCF)+"\n")
+			dir := hosttest.PostfixConfig(t, expand(test.mainCF)+"\n", hosttest.SiteMasterCF+expand(test.masterCF)+"\n")
 			host.Configure(mta.Settings{ConfigDir: dir})
 			relays := site.New(site.Config{
 				Node:    node,
@@ -68,10 +69,10 @@ func TestUses_Passwords(t *testing.T) {
 // TestUses_PasswordsOfUnmigratedInstance ensures that a file counts as soon as it is watched, even if its Postfix does not use postraft.
 func TestUses_PasswordsOfUnmigratedInstance(t *testing.T) {
 	t.Parallel()
-	stock := strings.Replace(opstest.SiteMasterCF, "postraft_proxymap", "proxymap", 1)
-	unmigrated := opstest.PostfixConfig(t, "smtp_sasl_password_maps = hash:/srv/logins\n", stock)
+	stock := strings.Replace(hosttest.SiteMasterCF, "postraft_proxymap", "proxymap", 1)
+	unmigrated := hosttest.PostfixConfig(t, "smtp_sasl_password_maps = hash:/srv/logins\n", stock)
 	host := &mta.Host{}
-	host.Configure(mta.Settings{ConfigDir: opstest.PostfixConfig(t, "multi_instance_directories = "+unmigrated+"\n", opstest.SiteMasterCF)})
+	host.Configure(mta.Settings{ConfigDir: hosttest.PostfixConfig(t, "multi_instance_directories = "+unmigrated+"\n", hosttest.SiteMasterCF)})
 	var imported []site.ImportedFile
 	relays := site.New(site.Config{
 		Node:          opstest.NewNode(t, nil).Node,

@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"postraft/dict/base/testkit"
-	"postraft/ops/opstest"
+	"postraft/ops/opstest/hosttest"
 	"postraft/ops/relays/site"
 	"postraft/ops/route"
 )
@@ -128,7 +128,7 @@ func TestReader_LargeBatch(t *testing.T) {
 	testkit.Simulate(t, func(t *testing.T) {
 		const mainCF = "canonical_maps = texthash:$data_directory/table\ndata_directory = "
 		firstDir, secondDir := t.TempDir(), t.TempDir()
-		opstest.WriteOldFile(t, filepath.Join(secondDir, "table"), "199 last\n", 0o644)
+		hosttest.WriteOldFile(t, filepath.Join(secondDir, "table"), "199 last\n", 0o644)
 		relays := startRelays(t, mainCF+firstDir, mainCF+secondDir, noPostfix)
 		relays[0].hangs.Store(true)
 		relays[1].delay.Store(int64(4 * time.Second))
@@ -152,7 +152,7 @@ func TestReader_Privacy(t *testing.T) {
 		relays := startRelays(t, localTables, noPostfix)
 		owner := relays[0]
 		for name, mode := range map[string]os.FileMode{"passwords": 0o644, "unused": 0o644, "private": 0o640, "domains": 0o640} {
-			opstest.WriteOldFile(t, owner.path(name), "ann@a.test secret\n", mode)
+			hosttest.WriteOldFile(t, owner.path(name), "ann@a.test secret\n", mode)
 		}
 		settle()
 		reader := relays[1].openGroup()

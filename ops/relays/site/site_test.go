@@ -23,6 +23,7 @@ import (
 	"postraft/ops/api"
 	"postraft/ops/host/task"
 	"postraft/ops/opstest"
+	"postraft/ops/opstest/hosttest"
 	"postraft/ops/relays/mta"
 	"postraft/ops/relays/site"
 	"postraft/ops/tables"
@@ -43,14 +44,14 @@ type relay struct {
 // noPostfix stands for the main.cf of a node that has none.
 const noPostfix = "-"
 
-// startRelays starts one node for each text, which is added to opstest.SiteMainCF. It must be called on the simulated clock.
+// startRelays starts one node for each text, which is added to hosttest.SiteMainCF. It must be called on the simulated clock.
 func startRelays(t *testing.T, mainCFs ...string) []*relay {
 	c := opstest.NewRelayCluster(t, len(mainCFs))
 	var relays []*relay
 	for i, node := range c.Nodes {
 		r := &relay{t: t, node: node, dir: t.TempDir()}
 		if mainCFs[i] != noPostfix {
-			r.dir = opstest.PostfixConfig(t, opstest.SiteMainCF+mainCFs[i], opstest.SiteMasterCF)
+			r.dir = hosttest.PostfixConfig(t, hosttest.SiteMainCF+mainCFs[i], hosttest.SiteMasterCF)
 		}
 		host := &mta.Host{}
 		host.Configure(mta.Settings{ConfigDir: r.dir})
@@ -62,7 +63,7 @@ func startRelays(t *testing.T, mainCFs ...string) []*relay {
 		c.Handle(node, cluster.TopicBoard, posts.Answer)
 		c.Handle(node, cluster.TopicRelay, r.answer)
 		watch := func(ctx context.Context) { host.Run(ctx, &task.Warnings{Logger: slog.New(slog.DiscardHandler)}) }
-		opstest.RunJobs(t, watch, posts.Run, r.Run)
+		hosttest.RunJobs(t, watch, posts.Run, r.Run)
 		relays = append(relays, r)
 	}
 	settle()
@@ -87,7 +88,7 @@ func (r *relay) answer(ctx context.Context, from string, question []byte) ([]byt
 
 func (r *relay) path(name string) string { return filepath.Join(r.dir, name) }
 
-func (r *relay) write(name, text string) { opstest.WriteOldFile(r.t, r.path(name), text, 0o644) }
+func (r *relay) write(name, text string) { hosttest.WriteOldFile(r.t, r.path(name), text, 0o644) }
 
 // wantGroups compares the groups of a view with a text such as "n1+n2 n3".
 func wantGroups(t *testing.T, view *site.View, want string) {
@@ -126,9 +127,9 @@ func TestSite_FollowsChanges(t *testing.T) {
 		wantGroups(t, view(), "n1+n2")
 
 		// An approval matters only if a table lacks it.
-		changing.write("main.cf", opstest.SiteMainCF+mainCF+"proxy_write_maps = proxy:raft:unused\n")
+		changing.write("main.cf", hosttest.SiteMainCF+mainCF+"proxy_write_maps = proxy:raft:unused\n")
 		wantGroups(t, view(), "n1+n2")
-		changing.write("main.cf", strings.Replace(opstest.SiteMainCF, " $header_checks", "", 1)+mainCF)
+		changing.write("main.cf", strings.Replace(hosttest.SiteMainCF, " $header_checks", "", 1)+mainCF)
 		wantGroups(t, view(), "n1 n2")
 
 		if err := os.Mkdir(witness.path("main.cf"), 0o755); err != nil {
@@ -157,7 +158,7 @@ func TestSite_FollowsChanges(t *testing.T) {
 // TestSite_FullView ensures that an instance without raft tables is described only on request, and only by a relay that has one.
 func TestSite_FullView(t *testing.T) {
 	testkit.Simulate(t, func(t *testing.T) {
-		stock := opstest.PostfixConfig(t, "myhostname = out.example.com\n", "smtp inet n - n - - smtpd\n")
+		stock := hosttest.PostfixConfig(t, "myhostname = out.example.com\n", "smtp inet n - n - - smtpd\n")
 		relays := startRelays(t, "", "multi_instance_directories = "+stock+"\n")
 		for _, r := range relays {
 			wantGroups(t, r.FullView(t.Context()), "n1+n2 n2")

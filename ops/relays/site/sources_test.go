@@ -5,7 +5,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"postraft/ops/opstest"
+	"postraft/ops/opstest/hosttest"
 	"postraft/ops/relays/mta"
 )
 
@@ -13,11 +13,11 @@ import (
 func TestReadPublicSource(t *testing.T) {
 	public := filepath.Join(t.TempDir(), "public")
 	private := filepath.Join(t.TempDir(), "private")
-	opstest.WriteOldFile(t, public, "a b\n", 0o644)
-	opstest.WriteOldFile(t, private, "a b\n", 0o640)
+	hosttest.WriteOldFile(t, public, "a b\n", 0o644)
+	hosttest.WriteOldFile(t, private, "a b\n", 0o640)
 	mainCF := fmt.Sprintf("virtual_alias_maps = hash:%s texthash:%[1]s mysql:%[1]s hash:%s\n", public, private)
 	var host mta.Host
-	host.Configure(mta.Settings{ConfigDir: opstest.PostfixConfig(t, opstest.SiteMainCF+mainCF, opstest.SiteMasterCF)})
+	host.Configure(mta.Settings{ConfigDir: hosttest.PostfixConfig(t, hosttest.SiteMainCF+mainCF, hosttest.SiteMasterCF)})
 	instance, err := host.Open(t.Context())
 	if err != nil {
 		t.Fatal(err)

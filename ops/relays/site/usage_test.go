@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"postraft/ops/opstest"
+	"postraft/ops/opstest/hosttest"
 	"postraft/ops/relays/mta"
 	"postraft/ops/relays/site"
 )
@@ -14,12 +15,12 @@ import (
 func TestDependents(t *testing.T) {
 	t.Parallel()
 	const mirror = "cidr:/var/lib/postraft-mirrors/clients"
-	stock := strings.Replace(opstest.SiteMasterCF, "postraft_proxymap", "proxymap", 1)
+	stock := strings.Replace(hosttest.SiteMasterCF, "postraft_proxymap", "proxymap", 1)
 	want := []string{
-		opstest.PostfixConfig(t, "", opstest.SiteMasterCF),
-		opstest.PostfixConfig(t, "postscreen_access_list = "+mirror+"\n", stock),
+		hosttest.PostfixConfig(t, "", hosttest.SiteMasterCF),
+		hosttest.PostfixConfig(t, "postscreen_access_list = "+mirror+"\n", stock),
 	}
-	migratedBack := opstest.PostfixConfig(t, "# was proxy:raft:virtual\nmulti_instance_directories = "+strings.Join(want, " ")+"\n", stock)
+	migratedBack := hosttest.PostfixConfig(t, "# was proxy:raft:virtual\nmulti_instance_directories = "+strings.Join(want, " ")+"\n", stock)
 
 	host := &mta.Host{}
 	host.Configure(mta.Settings{ConfigDir: migratedBack})

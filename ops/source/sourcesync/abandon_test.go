@@ -14,6 +14,7 @@ import (
 
 	"postraft/dict/base/testkit"
 	"postraft/ops/opstest"
+	"postraft/ops/opstest/hosttest"
 	"postraft/ops/source"
 	"postraft/ops/tables"
 )
@@ -22,7 +23,7 @@ import (
 // and that such readings do not pile up. A FIFO as the file of CAs stands for a command that cannot be killed.
 func TestSources_StuckReading(t *testing.T) {
 	t.Parallel()
-	n, path := opstest.NewNode(t, nil), filepath.Join(opstest.ShortDir(t), "file")
+	n, path := opstest.NewNode(t, nil), filepath.Join(hosttest.ShortDir(t), "file")
 	server := httptest.NewServer(nil) // only for an address: no reading gets that far
 	defer server.Close()
 	settings := "hosts = " + server.Listener.Addr().String() +

@@ -21,6 +21,7 @@ import (
 	"postraft/fsm"
 	"postraft/ops/host/task"
 	"postraft/ops/opstest"
+	"postraft/ops/opstest/hosttest"
 	"postraft/ops/service"
 	"postraft/ops/service/auth"
 	"postraft/ops/source"
@@ -65,7 +66,7 @@ func TestSources_TableMadeMeanwhile(t *testing.T) {
 		}
 	}).Nodes
 	n, other := tables.Node{Node: nodes[0].Node}, tables.Node{Node: nodes[1].Node}
-	path := filepath.Join(opstest.ShortDir(t), "text")
+	path := filepath.Join(hosttest.ShortDir(t), "text")
 	write := func(text string) {
 		t.Helper()
 		if err := os.WriteFile(path, []byte(text), 0o644); err != nil {
@@ -106,7 +107,7 @@ func TestExpiry_Followed(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	path := filepath.Join(opstest.ShortDir(t), "file")
+	path := filepath.Join(hosttest.ShortDir(t), "file")
 	sources, svc := newSyncer(n, Table{Table: "source", Source: from, Every: 10 * time.Millisecond})
 	file := &filewatch.Watcher{Table: "file", Path: path, To: svc.Session(auth.Job()), Logger: slog.New(slog.DiscardHandler),
 		Poll: 5 * time.Millisecond, SaveDigest: func(string) error { return nil }}

@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"postraft/dict/fallback"
-	"postraft/ops/opstest"
+	"postraft/ops/opstest/hosttest"
 	"postraft/ops/postfix/lagfilter"
 	"postraft/ops/relays/mta"
 	"postraft/ops/staleness/forecast"
@@ -71,7 +71,7 @@ func forecastFor(t *testing.T, settings string) forecast.Forecast {
 }
 
 func forecastWithServices(t *testing.T, settings, services string) forecast.Forecast {
-	loaded, err := mta.LoadOffline(t.Context(), opstest.PostfixConfig(t, baseMainCF+separator.ReplaceAllString(settings, "\n$1")+"\n", services))
+	loaded, err := mta.LoadOffline(t.Context(), hosttest.PostfixConfig(t, baseMainCF+separator.ReplaceAllString(settings, "\n$1")+"\n", services))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"testing"
 
-	"postraft/ops/opstest"
+	"postraft/ops/opstest/hosttest"
 	"postraft/ops/relays/mta"
 	"postraft/ops/staleness/forecast"
 	"postraft/ops/staleness/stalerule"
@@ -15,7 +15,7 @@ import (
 // TestMake_DomainsInFile ensures that a class is also examined if its domains are in a plain file.
 func TestMake_DomainsInFile(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "domains")
-	opstest.WriteOldFile(t, path, "box.test\n", 0o644)
+	hosttest.WriteOldFile(t, path, "box.test\n", 0o644)
 	if made := forecastFor(t, "virtual_mailbox_domains = "+path); !slices.Contains(made.Deferring, "boxes") {
 		t.Errorf("only %v defer", made.Deferring)
 	}
@@ -23,7 +23,7 @@ func TestMake_DomainsInFile(t *testing.T) {
 
 // TestMake_CatchAll ensures that a domain whose addresses are all valid causes no warning.
 func TestMake_CatchAll(t *testing.T) {
-	loaded, err := mta.LoadOffline(t.Context(), opstest.PostfixConfig(t, baseMainCF, masterCF))
+	loaded, err := mta.LoadOffline(t.Context(), hosttest.PostfixConfig(t, baseMainCF, masterCF))
 	if err != nil {
 		t.Fatal(err)
 	}

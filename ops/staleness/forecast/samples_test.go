@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"postraft/dict/stale"
-	"postraft/ops/opstest"
+	"postraft/ops/opstest/hosttest"
 	"postraft/ops/relays/mta"
 	"postraft/ops/route/conf"
 	"postraft/ops/staleness/stalerule"
@@ -77,7 +77,7 @@ func TestIsInternal(t *testing.T) {
 		loopback + " -o content_filter=scan:": false,
 		loopback + " -o receive_override_options=no_unknown_recipient_checks": true,
 	} {
-		loaded, err := mta.LoadOffline(t.Context(), opstest.PostfixConfig(t, "inet_interfaces = all\n", line+"\n"))
+		loaded, err := mta.LoadOffline(t.Context(), hosttest.PostfixConfig(t, "inet_interfaces = all\n", line+"\n"))
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"postraft/dict/base/testkit"
-	"postraft/ops/opstest"
+	"postraft/ops/opstest/hosttest"
 	"postraft/ops/postfix/lagfilter"
 	"postraft/ops/relays/mta"
 	"postraft/ops/staleness/forecast"
@@ -18,7 +18,7 @@ import (
 
 func planFor(t *testing.T, settings string) (mta.Setup, *stalerule.Plan) {
 	t.Helper()
-	loaded, err := mta.LoadOffline(t.Context(), opstest.PostfixConfig(t, baseMainCF+settings+"\n", masterCF))
+	loaded, err := mta.LoadOffline(t.Context(), hosttest.PostfixConfig(t, baseMainCF+settings+"\n", masterCF))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -9,7 +9,7 @@ import (
 
 	"postraft/cluster/clustertest"
 	"postraft/ops/api"
-	"postraft/ops/opstest"
+	"postraft/ops/opstest/hosttest"
 	"postraft/ops/service"
 	"postraft/ops/service/auth"
 	"postraft/ops/source/sourcesync"
@@ -18,7 +18,7 @@ import (
 
 // TestImport_Database ensures that a database without source text is imported as Postfix sees it, without the markers of postalias(1).
 func TestImport_Database(t *testing.T) {
-	configDir := opstest.PostfixConfig(t, "", "")
+	configDir := hosttest.PostfixConfig(t, "", "")
 	node := clustertest.New(t, 1).Leader()
 	session := service.New(service.Config{Node: node.Node, Sources: sourcesync.New(sourcesync.Config{})}).Session(auth.Job())
 	for builder, text := range map[string]string{"postmap": "Ann bob, carl\n", "postalias": "Ann: bob,carl\n"} {

@@ -12,7 +12,7 @@ import (
 	"postraft/dict"
 	"postraft/dict/base/testkit"
 	"postraft/ops/host/task"
-	"postraft/ops/opstest"
+	"postraft/ops/opstest/hosttest"
 	"postraft/proxy/postcmd"
 )
 
@@ -37,11 +37,11 @@ func wantAfterPolls(t *testing.T, w *Watcher, want string) {
 // also runs with an older one.
 func TestWatcher_OtherType(t *testing.T) {
 	const redirects = "mail_version = 3.11.0\nnon_bdb_migration_level = enable-redirect\ndefault_database_type = "
-	dir := opstest.PostfixConfig(t, "", "")
+	dir := hosttest.PostfixConfig(t, "", "")
 	path := filepath.Join(dir, "table")
-	configure := func(mainCF string) { opstest.WriteOldFile(t, filepath.Join(dir, "main.cf"), mainCF, 0o644) }
+	configure := func(mainCF string) { hosttest.WriteOldFile(t, filepath.Join(dir, "main.cf"), mainCF, 0o644) }
 	build := func(databaseType string) {
-		opstest.WriteOldFile(t, path, "type "+databaseType+"\n", 0o644)
+		hosttest.WriteOldFile(t, path, "type "+databaseType+"\n", 0o644)
 		if stderr, err := postcmd.RunPostfix(t.Context(), dir, "postmap", nil, nil, databaseType+":"+path); err != nil {
 			t.Fatal(err, stderr)
 		}

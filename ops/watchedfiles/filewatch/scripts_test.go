@@ -17,7 +17,7 @@ import (
 
 	"postraft/dict"
 	"postraft/dict/base/testkit"
-	"postraft/ops/opstest"
+	"postraft/ops/opstest/hosttest"
 	"postraft/ops/postfix/dbfile"
 	"postraft/ops/source/filestate"
 	"postraft/proxy/postcmd"
@@ -217,7 +217,7 @@ func (s *scriptedTable) failAndRepeat(_, after []int) {
 //  2. A finished database is published within two seconds, and a finished text within seven.
 func TestWatcher_NeverLosesARecipient(t *testing.T) {
 	testkit.Slow(t)
-	configDir := opstest.PostfixConfig(t, "", "")
+	configDir := hosttest.PostfixConfig(t, "", "")
 	for i, tableType := range []string{"hash", "btree", "lmdb", "cdb", "texthash", "regexp", "pcre"} {
 		for round := range testkit.Size(1, 10) {
 			seed := uint64(100*round + i)

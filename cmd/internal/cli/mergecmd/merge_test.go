@@ -16,7 +16,7 @@ import (
 	"postraft/cmd/internal/cli/app"
 	"postraft/cmd/internal/cli/cmderr"
 	"postraft/ops/api"
-	"postraft/ops/opstest"
+	"postraft/ops/opstest/hosttest"
 )
 
 // A run is what one command has printed and sent.
@@ -30,7 +30,7 @@ type run struct {
 func runMerge(t *testing.T, files []api.FileMerge, args ...string) run {
 	t.Helper()
 	var result run
-	runDir := opstest.ShortDir(t)
+	runDir := hosttest.ShortDir(t)
 	listener, err := net.Listen("unix", filepath.Join(runDir, api.AdminSocket))
 	if err != nil {
 		t.Fatal(err)

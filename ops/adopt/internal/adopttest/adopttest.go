@@ -21,7 +21,7 @@ import (
 	"postraft/ops/adopt/migration"
 	"postraft/ops/agent"
 	"postraft/ops/client"
-	"postraft/ops/opstest"
+	"postraft/ops/opstest/hosttest"
 	"postraft/ops/postfix"
 	"postraft/ops/server"
 	"postraft/ops/service"
@@ -140,7 +140,7 @@ func NewPostfix(t *testing.T, lines ...string) *Postfix {
 func (p *Postfix) Write(name, text string) string {
 	p.t.Helper()
 	path := filepath.Join(p.Dir, name)
-	opstest.WriteOldFile(p.t, path, text, 0o644)
+	hosttest.WriteOldFile(p.t, path, text, 0o644)
 	return path
 }
 
@@ -166,7 +166,7 @@ func (p *Postfix) Host() *observe.Host {
 func Agent(t *testing.T, options ...func(*cluster.Config)) *client.Client {
 	t.Helper()
 	n := clustertest.New(t, 1, options...).Nodes[0].Node
-	path := filepath.Join(opstest.ShortDir(t), "s")
+	path := filepath.Join(hosttest.ShortDir(t), "s")
 	config := agent.NewServerConfig(service.Config{Node: n, Sources: sourcesync.New(sourcesync.Config{})}, nil)
 	config.SocketPath = path
 	s, err := server.Listen(config)
@@ -187,7 +187,7 @@ func HostWithAgentUser(t *testing.T, uid int, lines ...string) *observe.Host {
 	if os.Geteuid() != 0 {
 		t.Skip("needs root")
 	}
-	dir := opstest.ShortDir(t) // Other users cannot reach a t.TempDir.
+	dir := hosttest.ShortDir(t) // Other users cannot reach a t.TempDir.
 	socket := filepath.Join(dir, "admin.sock")
 	if err := errors.Join(os.WriteFile(socket, nil, 0o600), os.Chown(socket, uid, uid)); err != nil {
 		t.Fatal(err)

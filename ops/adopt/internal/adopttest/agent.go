@@ -19,7 +19,7 @@ import (
 	"postraft/ops/adopt/migration"
 	"postraft/ops/api"
 	"postraft/ops/client"
-	"postraft/ops/opstest"
+	"postraft/ops/opstest/hosttest"
 )
 
 // A Refusal is the reply of a scripted agent that makes the request fail.
@@ -37,7 +37,7 @@ func ScriptedAgent(t *testing.T, reply func(request string) any) *client.Client 
 // it is, and any other as JSON.
 func ScriptedAgentWithBodies(t *testing.T, reply func(request string, body []byte) any) *client.Client {
 	t.Helper()
-	socket := filepath.Join(opstest.ShortDir(t), "s")
+	socket := filepath.Join(hosttest.ShortDir(t), "s")
 	listener, err := net.Listen("unix", socket)
 	Must(t, err)
 	var mu sync.Mutex

@@ -12,7 +12,7 @@ import (
 
 	"postraft/ops/adopt/migration"
 	"postraft/ops/api"
-	"postraft/ops/opstest"
+	"postraft/ops/opstest/hosttest"
 )
 
 // A Site has the files of a relay. In all of them, DIR stands for its directory.
@@ -137,7 +137,7 @@ func WriteSiteFiles(t *testing.T, dir string) {
 		"proxymap":          "",
 		"postraft_proxymap": "",
 	} {
-		opstest.WriteOldFile(t, filepath.Join(dir, name), text, 0o755)
+		hosttest.WriteOldFile(t, filepath.Join(dir, name), text, 0o755)
 	}
 	Must(t, os.Mkdir(filepath.Join(dir, "data"), 0o755))
 }

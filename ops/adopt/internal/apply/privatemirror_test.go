@@ -9,13 +9,13 @@ import (
 
 	"postraft/ops/adopt/internal/adopttest"
 	"postraft/ops/host/acl"
-	"postraft/ops/opstest"
+	"postraft/ops/opstest/hosttest"
 )
 
 // TestReadersOf ensures for every private mode that the mirror admits the group and Postfix's user only if they can read the original.
 func TestReadersOf(t *testing.T) {
 	const mailOwner = "daemon" // This user neither owns the file nor is in its group.
-	path := filepath.Join(opstest.ShortDir(t), "boxes")
+	path := filepath.Join(hosttest.ShortDir(t), "boxes")
 	adopttest.Must(t, os.WriteFile(path, nil, 0o600))
 	adopttest.Must(t, os.Chown(path, -1, os.Getgid()))
 	for mode := range fs.FileMode(0o1000) {

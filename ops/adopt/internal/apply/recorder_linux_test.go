@@ -21,7 +21,7 @@ import (
 	"postraft/ops/adopt/internal/rollout"
 	"postraft/ops/adopt/migration"
 	"postraft/ops/client"
-	"postraft/ops/opstest"
+	"postraft/ops/opstest/hosttest"
 	"postraft/ops/postfix/cfedit"
 	"postraft/proxy/postcmd"
 )
@@ -59,7 +59,7 @@ type recorder struct {
 
 // newRecorder writes the files of a site, and starts the fake Postfix. scriptPath is the result of installFakePostfixScript.
 func newRecorder(t *testing.T, scriptPath string, site adopttest.Site, faults faults) *recorder {
-	files := relayFiles{t: t, dir: opstest.ShortDir(t)}
+	files := relayFiles{t: t, dir: hosttest.ShortDir(t)}
 	files.writeSite(site)
 	events := &transcript{files: files}
 	postfix := &fakePostfix{files: files, faults: faults, transcript: events}
@@ -109,7 +109,7 @@ func (f relayFiles) path(name string) string {
 // write writes a file, with the directory in place of each DIR in the text.
 func (f relayFiles) write(name, text string) {
 	adopttest.Must(f.t, os.MkdirAll(filepath.Dir(f.path(name)), 0o755))
-	opstest.WriteOldFile(f.t, f.path(name), strings.ReplaceAll(text, "DIR", f.dir), 0o644)
+	hosttest.WriteOldFile(f.t, f.path(name), strings.ReplaceAll(text, "DIR", f.dir), 0o644)
 }
 
 func (f relayFiles) read(name string) []byte {
@@ -130,7 +130,7 @@ func (f relayFiles) agentPaths() migration.AgentPaths {
 func (f relayFiles) writeSite(site adopttest.Site) {
 	adopttest.WriteSiteFiles(f.t, f.dir)
 	for _, program := range []string{"proxymap", "postraft_proxymap"} {
-		opstest.WriteOldFile(f.t, f.path(program), "An empty program would count as broken.", 0o755)
+		hosttest.WriteOldFile(f.t, f.path(program), "An empty program would count as broken.", 0o755)
 	}
 	mainCF := cfedit.ParseMain([]byte(commonMainCF))
 	for name, value := range postcmd.ParsePostconf(site.MainCF) {

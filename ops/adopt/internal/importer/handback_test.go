@@ -16,7 +16,7 @@ import (
 	"postraft/ops/adopt/internal/plan"
 	"postraft/ops/api"
 	"postraft/ops/client"
-	"postraft/ops/opstest"
+	"postraft/ops/opstest/hosttest"
 )
 
 // keepGone is the KeptFinder of a relay that rejects mail for "gone" unless the table has that key.
@@ -31,9 +31,9 @@ func keepGone(_ context.Context, _ string, permanent *packed.Table) ([]load.Kept
 func findHandBacks(t *testing.T, agent *client.Client, options plan.Options, text string,
 	leftOut ...api.LeftOutKey) ([]*HandBack, *OriginalEdits, error) {
 	file := api.AdoptedFile{Table: "t", Path: filepath.Join(t.TempDir(), "v"), Type: dict.TypeHash}
-	opstest.WriteOldFile(t, file.Path, text, 0o644)
+	hosttest.WriteOldFile(t, file.Path, text, 0o644)
 	p := mustPlan(t, options, "config_directory = "+filepath.Dir(file.Path))
-	opstest.WriteOldFile(t, p.Settings.Path("main.cf"), "", 0o644) // Its owner is that of the file, whoever runs the test.
+	hosttest.WriteOldFile(t, p.Settings.Path("main.cf"), "", 0o644) // Its owner is that of the file, whoever runs the test.
 	adopttest.AddAgent(t, p.Observed, "t")
 	p.NewlyWatchedTables = []string{"t"}
 	p.Record.WatchedFiles = map[string]string{"t": "texthash:" + file.Path}

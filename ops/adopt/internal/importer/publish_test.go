@@ -13,6 +13,7 @@ import (
 	"postraft/ops/adopt/internal/plan"
 	"postraft/ops/api"
 	"postraft/ops/opstest"
+	"postraft/ops/opstest/hosttest"
 	"postraft/ops/tables"
 )
 
@@ -78,7 +79,7 @@ func TestAddWatchedFiles_AfterReset(t *testing.T) {
 			fill(t, agent, name, "a", "1", "b", "1")
 		}
 		file := api.AdoptedFile{Table: name, Path: filepath.Join(t.TempDir(), name), Type: dict.TypeHash}
-		opstest.WriteOldFile(t, file.Path, test.inFile, 0o644)
+		hosttest.WriteOldFile(t, file.Path, test.inFile, 0o644)
 		p := mustPlan(t, test.options)
 		p.Options.Apply = true
 		p.Tables = []*plan.Table{{WatchedFor: name}}
@@ -128,7 +129,7 @@ func TestAddWatchedFiles_Deployed(t *testing.T) {
 	p := mustPlan(t, plan.Options{})
 	p.NewlyWatchedTables = []string{"t"}
 	file := api.AdoptedFile{Table: "t", Path: filepath.Join(t.TempDir(), "virtual"), Type: dict.TypeHash}
-	opstest.WriteOldFile(t, file.Path, "ann 1\nbob 2\n", 0o644)
+	hosttest.WriteOldFile(t, file.Path, "ann 1\nbob 2\n", 0o644)
 	err = newOriginalEdits(p, agent).AddWatchedFiles(t.Context(), p, []api.AdoptedFile{file})
 	adopttest.WantError(t, "the refusal", err, "postraft table diff t "+file.Path)
 	adopttest.WantEqual(t, "suggests --keep", strings.Contains(err.Error(), "--keep"), false)
@@ -140,7 +141,7 @@ func TestCommit_OverwriteWithCommand(t *testing.T) {
 	agent := adopttest.Agent(t)
 	fill(t, agent, "t", "ann", "bob")
 	file := api.AdoptedFile{Table: "t", Path: filepath.Join(t.TempDir(), "aliases"), Type: dict.TypeAliases}
-	opstest.WriteOldFile(t, file.Path, "ann: bob\nlist: |/bin/list\n", 0o644)
+	hosttest.WriteOldFile(t, file.Path, "ann: bob\nlist: |/bin/list\n", 0o644)
 	var merges []Merge
 	run := func(options plan.Options, wantLines ...string) error {
 		p := mustPlan(t, plan.Options{})

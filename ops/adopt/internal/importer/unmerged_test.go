@@ -17,7 +17,7 @@ import (
 	"postraft/ops/adopt/migration"
 	"postraft/ops/api"
 	"postraft/ops/client"
-	"postraft/ops/opstest"
+	"postraft/ops/opstest/hosttest"
 )
 
 // usesTable is the record of a Postfix instance in which the raft table "t" has replaced hash:/v.
@@ -48,7 +48,7 @@ func newEditedRelay(t *testing.T, options plan.Options) *editedRelay {
 	r.plan.Observed.Agent.Status.Leader = "mx1"
 
 	r.original.AdoptedFile = api.AdoptedFile{Table: "t", Path: filepath.Join(t.TempDir(), "v"), Type: dict.TypeHash}
-	opstest.WriteOldFile(t, r.original.Path, "ann 1\n", 0o644)
+	hosttest.WriteOldFile(t, r.original.Path, "ann 1\n", 0o644)
 	changes := api.KeyChanges{Deleted: []string{"bob", "eve"}, DeletedCount: 2}
 	held := &api.HeldVersion{Reason: api.HeldLostMost, Cause: "it is small", Digest: "first", KeyChanges: changes}
 	r.report = api.FileMerge{File: "/v", Table: "t", Held: held}
@@ -248,15 +248,15 @@ func TestFindOriginalEdits_Scope(t *testing.T) {
 func TestIsUntouched_EditedText(t *testing.T) {
 	t.Parallel()
 	path := filepath.Join(t.TempDir(), "v")
-	opstest.WriteOldFile(t, path, "ann 1\n", 0o644)
-	opstest.WriteOldFile(t, path+".db", "", 0o644)
+	hosttest.WriteOldFile(t, path, "ann 1\n", 0o644)
+	hosttest.WriteOldFile(t, path+".db", "", 0o644)
 	original := adoptedfile.Original{AdoptedFile: api.AdoptedFile{Table: "t", Path: path, IndexedAs: "hash:" + path}}
 	files, err := original.Locate()
 	adopttest.Must(t, err)
 	original.Stat = files.TextStamp.Stat
 	original.BaseStamp = files.VersionStamp
 	adopttest.WantEqual(t, "before the edit", isUntouched(original), true)
-	opstest.WriteOldFile(t, path, "ann 1\nbob 2\n", 0o644)
+	hosttest.WriteOldFile(t, path, "ann 1\nbob 2\n", 0o644)
 	adopttest.WantEqual(t, "after the edit", isUntouched(original), false)
 }
 

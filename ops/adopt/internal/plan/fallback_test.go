@@ -6,7 +6,7 @@ import (
 
 	"postraft/ops/adopt/internal/adopttest"
 	"postraft/ops/adopt/migration"
-	"postraft/ops/opstest"
+	"postraft/ops/opstest/hosttest"
 )
 
 // TestPlan_CheckFallbackNames ensures that --name never lets a copy overwrite a raft table that is not that copy.
@@ -36,8 +36,8 @@ func TestRevert_ObsoleteFallbacks(t *testing.T) {
 	for ofOther, want := range map[string]int{ownCopy: 0, ownCopy + "left\n": 1, `fallback "mysql:/q" "other"`: 1} {
 		host := migratedHost(t, ownCopy, "virtual_mailbox_maps = proxy:mysql:/q")
 		other := t.TempDir()
-		opstest.WriteOldFile(t, filepath.Join(other, migration.RecordFile), ofOther, 0o644)
-		opstest.WriteOldFile(t, filepath.Join(host.Agent.DataDir, "adopted.instances"), other+"\n", 0o644)
+		hosttest.WriteOldFile(t, filepath.Join(other, migration.RecordFile), ofOther, 0o644)
+		hosttest.WriteOldFile(t, filepath.Join(host.Agent.DataDir, "adopted.instances"), other+"\n", 0o644)
 		p, err := ForRevert(host, Options{Apply: true})
 		adopttest.Must(t, err)
 		if got := p.ObsoleteFallbacks(); len(got) != want {

@@ -11,7 +11,7 @@ import (
 	"postraft/ops/adopt/internal/adopttest"
 	"postraft/ops/adopt/internal/observe"
 	"postraft/ops/adopt/migration"
-	"postraft/ops/opstest"
+	"postraft/ops/opstest/hosttest"
 )
 
 // An SQL table that no raft table replaces can get a fallback copy, which answers while the server is down. The table then also gets the
@@ -20,7 +20,7 @@ import (
 // sqlTable returns the name of a table, mysql:DIR/users.cf, whose file exists. No test contacts its server.
 func sqlTable(t *testing.T) string {
 	path := filepath.Join(t.TempDir(), "users.cf")
-	opstest.WriteOldFile(t, path, "hosts = unix:"+path+".socket\ndbname = mail\nquery = SELECT v FROM users WHERE k = '%s'\n", 0o644)
+	hosttest.WriteOldFile(t, path, "hosts = unix:"+path+".socket\ndbname = mail\nquery = SELECT v FROM users WHERE k = '%s'\n", 0o644)
 	return "mysql:" + path
 }
 
@@ -136,7 +136,7 @@ func TestPlan_TryServers(t *testing.T) {
 	}
 	dir := t.TempDir()
 	daemon := filepath.Join(dir, "trivial-rewrite")
-	opstest.WriteOldFile(t, daemon, scriptedDaemon, 0o755)
+	hosttest.WriteOldFile(t, daemon, scriptedDaemon, 0o755)
 	var names []string
 	wantAnswers := map[string]bool{}
 	for i, table := range []struct {
@@ -151,7 +151,7 @@ func TestPlan_TryServers(t *testing.T) {
 	} {
 		path := filepath.Join(dir, fmt.Sprintf("table%d.cf", i))
 		const format = "hosts = unix:%s/socket\ndbname = mail\npassword = %s\nquery = SELECT v FROM %s WHERE k = '%%s'\n"
-		opstest.WriteOldFile(t, path, fmt.Sprintf(format, dir, table.password, table.from), 0o644)
+		hosttest.WriteOldFile(t, path, fmt.Sprintf(format, dir, table.password, table.from), 0o644)
 		names = append(names, "mysql:"+path)
 		wantAnswers["mysql:"+path] = table.answers
 	}

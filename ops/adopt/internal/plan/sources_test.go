@@ -11,7 +11,7 @@ import (
 	"postraft/ops/adopt/internal/load"
 	"postraft/ops/adopt/internal/observe"
 	"postraft/ops/adopt/migration"
-	"postraft/ops/opstest"
+	"postraft/ops/opstest/hosttest"
 	"postraft/ops/source"
 )
 
@@ -30,7 +30,7 @@ func TestPlan_WhyNoSource(t *testing.T) {
 func TestRevert_ObsoleteCFCopies(t *testing.T) {
 	table := sqlTable(t) // mysql:DIR/users.cf
 	sourceFile := strings.TrimPrefix(table, "mysql:") + source.CopySuffix
-	opstest.WriteOldFile(t, sourceFile, "", 0o600)
+	hosttest.WriteOldFile(t, sourceFile, "", 0o600)
 
 	for name, test := range map[string]struct {
 		otherOriginal string // the table that the other instance has migrated
@@ -71,8 +71,8 @@ func TestRevert_ObsoleteCFCopies(t *testing.T) {
 // addOtherInstance creates a configuration directory with a record, and puts it on the agent's list of migrated instances.
 func addOtherInstance(t *testing.T, host *observe.Host, record migration.Record) {
 	dir := t.TempDir()
-	opstest.WriteOldFile(t, filepath.Join(dir, migration.RecordFile), string(record.Bytes()), 0o644)
-	opstest.WriteOldFile(t, filepath.Join(host.Agent.DataDir, "adopted.instances"), dir+"\n", 0o644)
+	hosttest.WriteOldFile(t, filepath.Join(dir, migration.RecordFile), string(record.Bytes()), 0o644)
+	hosttest.WriteOldFile(t, filepath.Join(host.Agent.DataDir, "adopted.instances"), dir+"\n", 0o644)
 }
 
 // planWithSources returns a plan in which each SQL table has been loaded, from a server that ignores accents.

@@ -10,7 +10,7 @@ import (
 
 	"postraft/dict"
 	"postraft/ops/api"
-	"postraft/ops/opstest"
+	"postraft/ops/opstest/hosttest"
 	"postraft/ops/postfix/catalog"
 	"postraft/ops/relays/mta"
 )
@@ -70,7 +70,7 @@ func TestOf(t *testing.T) {
 		{mainCF: toStore + "transport_maps = hash:/virtual", copy: ready, want: []string{flows, flows, waits}},
 		{mainCF: toStore + "transport_maps = hash:/smtp", copy: ready, want: []string{flows, flows, flows}},
 	} {
-		loaded, err := mta.LoadOffline(t.Context(), opstest.PostfixConfig(t, test.mainCF+"\n", masterCF))
+		loaded, err := mta.LoadOffline(t.Context(), hosttest.PostfixConfig(t, test.mainCF+"\n", masterCF))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -104,7 +104,7 @@ func TestNotes_GiveRemedies(t *testing.T) {
 		{table: "mysql:/t.cf", copy: api.FallbackState{Table: "mysql:/t.cf", Ready: true, Incomplete: "of patterns"}, want: "text column"},
 		{table: "ldap:/t.cf", copy: api.FallbackState{Table: "ldap:/t.cf", Ready: true, Incomplete: "of aliases"}, want: "dereference = 0"},
 	} {
-		loaded, err := mta.LoadOffline(t.Context(), opstest.PostfixConfig(t, "virtual_alias_maps = proxy:"+test.table+"\n", masterCF))
+		loaded, err := mta.LoadOffline(t.Context(), hosttest.PostfixConfig(t, "virtual_alias_maps = proxy:"+test.table+"\n", masterCF))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -126,7 +126,7 @@ func TestOf_UnknownServer(t *testing.T) {
 		"pgsql:/t.cf": "mail to existing recipients is accepted",
 	} {
 		mainCF := "virtual_alias_maps = proxy:mysql:" + file + " proxy:" + unreadable + "\n"
-		loaded, err := mta.LoadOffline(t.Context(), opstest.PostfixConfig(t, mainCF, masterCF))
+		loaded, err := mta.LoadOffline(t.Context(), hosttest.PostfixConfig(t, mainCF, masterCF))
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -10,7 +10,7 @@ import (
 
 	"postraft/dict/fallback"
 	"postraft/fsm"
-	"postraft/ops/opstest"
+	"postraft/ops/opstest/hosttest"
 	"postraft/ops/relays/mta"
 )
 
@@ -69,7 +69,7 @@ type loginTest struct {
 func (test loginTest) countLogins(t *testing.T) int {
 	t.Helper()
 	var host mta.Host
-	host.Configure(mta.Settings{ConfigDir: opstest.PostfixConfig(t, test.mainCF, masterCF), Copies: test.copies})
+	host.Configure(mta.Settings{ConfigDir: hosttest.PostfixConfig(t, test.mainCF, masterCF), Copies: test.copies})
 	instance, err := host.Open(t.Context())
 	if err != nil {
 		t.Fatal(err)

@@ -12,7 +12,7 @@ import (
 	"postraft/dict/stale"
 	"postraft/fsm"
 	"postraft/ops/api"
-	"postraft/ops/opstest"
+	"postraft/ops/opstest/hosttest"
 	"postraft/ops/relays/mta"
 	"postraft/ops/route"
 	"postraft/proxy"
@@ -55,7 +55,7 @@ func likeServer(key string) (fallback.Answer, error) {
 
 // TestSite_Rehearse ensures that mail to existing recipients is said to be accepted only if the copy answers it as the server does.
 func TestSite_Rehearse(t *testing.T) {
-	loaded, err := mta.LoadOffline(t.Context(), opstest.PostfixConfig(t, mainCF, masterCF))
+	loaded, err := mta.LoadOffline(t.Context(), hosttest.PostfixConfig(t, mainCF, masterCF))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -112,7 +112,7 @@ func (deferringCopy) Predict(lookup proxy.SimulatedLookup) proxy.Prediction {
 func TestSite_AliasDomain(t *testing.T) {
 	const aliasesOnServer = "compatibility_level = 3.6\nmyhostname = mx.test\nmydestination =\nalias_maps =\nvirtual_alias_domains =\n" +
 		"relay_domains = example.com, old.example\nvirtual_alias_maps = proxy:" + boxes + "\n"
-	loaded, err := mta.LoadOffline(t.Context(), opstest.PostfixConfig(t, aliasesOnServer, masterCF))
+	loaded, err := mta.LoadOffline(t.Context(), hosttest.PostfixConfig(t, aliasesOnServer, masterCF))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -144,7 +144,7 @@ func TestSite_AliasDomain(t *testing.T) {
 func TestSite_UnvalidatedRecipient(t *testing.T) {
 	withAliases := mainCF + "smtpd_reject_unlisted_recipient = no\nvirtual_alias_domains = alias.example\n" +
 		"virtual_alias_maps = proxy:" + boxes + "\n"
-	loaded, err := mta.LoadOffline(t.Context(), opstest.PostfixConfig(t, withAliases, masterCF+"pickup unix n - n 60 1 pickup\n"))
+	loaded, err := mta.LoadOffline(t.Context(), hosttest.PostfixConfig(t, withAliases, masterCF+"pickup unix n - n 60 1 pickup\n"))
 	if err != nil {
 		t.Fatal(err)
 	}

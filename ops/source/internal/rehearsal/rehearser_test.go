@@ -15,6 +15,7 @@ import (
 	"postraft/fsm"
 	"postraft/ops/api"
 	"postraft/ops/opstest"
+	"postraft/ops/opstest/hosttest"
 	"postraft/ops/relays/mta"
 	"postraft/ops/route"
 )
@@ -23,7 +24,7 @@ import (
 func TestRehearser(t *testing.T) {
 	testkit.Slow(t)
 	var host mta.Host
-	host.Configure(mta.Settings{ConfigDir: opstest.PostfixConfig(t, mainCF, masterCF)})
+	host.Configure(mta.Settings{ConfigDir: hosttest.PostfixConfig(t, mainCF, masterCF)})
 	node := opstest.NewNode(t, nil)
 	instance, err := host.Open(t.Context())
 	if err != nil {
@@ -55,7 +56,7 @@ func TestRehearser(t *testing.T) {
 	if err := says("not known: the rehearsal has not finished"); err != nil {
 		t.Errorf("before the first rehearsal: %v", err)
 	}
-	opstest.RunJobs(t, rehearser.Run)
+	hosttest.RunJobs(t, rehearser.Run)
 	testkit.Eventually(t, "the promise", func() error { return says("mail to existing recipients is accepted") })
 
 	hasLostAnswers.Store(true)
@@ -67,7 +68,7 @@ func TestRehearser(t *testing.T) {
 // TestRehearser_UncommittedTail ensures that no rehearsal takes place while lookups wait for a leader.
 func TestRehearser_UncommittedTail(t *testing.T) {
 	var host mta.Host
-	host.Configure(mta.Settings{ConfigDir: opstest.PostfixConfig(t, mainCF, masterCF)})
+	host.Configure(mta.Settings{ConfigDir: hosttest.PostfixConfig(t, mainCF, masterCF)})
 	instance, err := host.Open(t.Context())
 	if err != nil {
 		t.Fatal(err)
@@ -126,7 +127,7 @@ func TestRehearser_ContradictsWithPresentAnswers(t *testing.T) {
 // TestRehearser_SparesDatabase ensures that no table of a database is looked up on its server while the login may be refused.
 func TestRehearser_SparesDatabase(t *testing.T) {
 	const aliases, elsewhere = "mysql:/aliases.cf", "ldap:/elsewhere.cf"
-	loaded, err := mta.LoadOffline(t.Context(), opstest.PostfixConfig(t, mainCF, masterCF))
+	loaded, err := mta.LoadOffline(t.Context(), hosttest.PostfixConfig(t, mainCF, masterCF))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -173,7 +174,7 @@ func TestRehearser_SparesDatabase(t *testing.T) {
 // flows in an outage, and would remain after the login has been corrected.
 func TestRehearser_RefusedLogin(t *testing.T) {
 	var host mta.Host
-	host.Configure(mta.Settings{ConfigDir: opstest.PostfixConfig(t, mainCF, masterCF)})
+	host.Configure(mta.Settings{ConfigDir: hosttest.PostfixConfig(t, mainCF, masterCF)})
 	instance, err := host.Open(t.Context())
 	if err != nil {
 		t.Fatal(err)

@@ -1,4 +1,4 @@
-package opstest
+package hosttest
 
 import (
 	"os"
