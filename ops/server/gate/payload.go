@@ -2,14 +2,14 @@ package gate
 
 import (
 	"bytes"
-	"encoding/json"
+	jsonv1 "encoding/json"
+	"encoding/json/jsontext"
+	"encoding/json/v2"
 	"errors"
 	"fmt"
 	"io"
 	"net/http"
 	"reflect"
-	"strconv"
-	"unicode/utf16"
 	"unicode/utf8"
 
 	"postraft/dict"
@@ -23,9 +23,6 @@ const (
 
 	// maxDiscardedBody is the size up to which an unread body is discarded to keep a connection open.
 	maxDiscardedBody = 64 << 10
-
-	// unicodeEscapeLen is the length of a JSON escape such as \u00e9.
-	unicodeEscapeLen = len(`\u0000`)
 )
 
 func (r *Request) readPayload() error {
@@ -56,68 +53,45 @@ func (r *Request) CanKeepAlive() bool {
 // text that is not valid Unicode are errors of the kind api.Usage.
 func DecodeJSON[T any](r *Request) (T, error) {
 	var value T
-	// Package json would silently replace both with U+FFFD, and so store something else than was meant.
-	if !utf8.Valid(r.Payload) || hasLoneSurrogate(r.Payload) {
-		return value, api.Errorf(api.Usage, "read request: the JSON has text that is not UTF-8").
-			Advise("convert the text, or send the bytes of a value as value_base64")
-	}
-
 	if err := r.reserveDecoded(); err != nil {
 		return value, err
 	}
-	decoder := json.NewDecoder(bytes.NewReader(r.Payload))
-	decoder.DisallowUnknownFields()
-	if err := decoder.Decode(&value); err != nil {
-		return value, api.Errorf(api.Usage, "read request: %s", describeJSONError(err))
-	}
-	var second json.RawMessage
-	if err := decoder.Decode(&second); !errors.Is(err, io.EOF) {
-		return value, api.Errorf(api.Usage, "read request: the body continues after its JSON document")
+	err := json.Unmarshal(r.Payload, &value,
+		jsonv1.DefaultOptionsV1(),        // Clients may rely on these rules, such as that the case of a name does not matter.
+		jsontext.AllowInvalidUTF8(false), // Replacing such text with U+FFFD would store something else than was meant.
+		json.RejectUnknownMembers(true),
+	)
+	if err != nil {
+		return value, payloadError(r.Payload, err)
 	}
 	return value, nil
 }
 
-// hasLoneSurrogate reports whether JSON text escapes one half of a UTF-16 surrogate pair without the other.
-func hasLoneSurrogate(text []byte) bool {
-	for {
-		backslash := bytes.IndexByte(text, '\\')
-		if backslash < 0 {
-			return false
-		}
-		text = text[backslash:]
+// payloadError returns the error for a payload that has failed to decode with err. All errors of the syntax have the same type, so it
+// reads the payload again to tell them apart.
+func payloadError(payload jsontext.Value, err error) error {
+	allowDuplicates := jsontext.AllowDuplicateNames(true)
+	decoder := jsontext.NewDecoder(bytes.NewReader(payload), allowDuplicates, jsontext.AllowInvalidUTF8(true))
+	document, readErr := decoder.ReadValue()
 
-		first := leadingUnicodeEscape(text)
-		if !utf16.IsSurrogate(first) {
-			// The escaped character is skipped too, because it may be another backslash.
-			text = text[min(2, len(text)):]
-			continue
-		}
-		second := leadingUnicodeEscape(text[unicodeEscapeLen:])
-		if utf16.DecodeRune(first, second) == utf8.RuneError {
-			return true
-		}
-		text = text[2*unicodeEscapeLen:]
+	// The decoder has accepted everything that IsValid checks, except for escapes that are one half of a UTF-16 surrogate pair.
+	hasBadEscape := readErr == nil && !document.IsValid(allowDuplicates)
+	switch {
+	case !utf8.Valid(payload) || hasBadEscape:
+		return api.Errorf(api.Usage, "read request: the JSON has text that is not UTF-8").
+			Advise("convert the text, or send the bytes of a value as value_base64")
+	case errors.Is(readErr, io.EOF) || errors.Is(readErr, io.ErrUnexpectedEOF):
+		return api.Errorf(api.Usage, "read request: the JSON is empty or ends too early")
+	case readErr == nil && !payload.IsValid(allowDuplicates):
+		return api.Errorf(api.Usage, "read request: the body continues after its JSON document")
+	default:
+		return api.Errorf(api.Usage, "read request: %s", describeJSONError(err))
 	}
-}
-
-// leadingUnicodeEscape returns the code unit of the \uXXXX escape at the start of text, or 0 if there is none.
-func leadingUnicodeEscape(text []byte) rune {
-	if len(text) < unicodeEscapeLen || !bytes.HasPrefix(text, []byte(`\u`)) {
-		return 0
-	}
-	unit, err := strconv.ParseUint(string(text[2:unicodeEscapeLen]), 16, 16)
-	if err != nil {
-		return 0
-	}
-	return rune(unit)
 }
 
 // describeJSONError explains a decoding error in terms of JSON, without the names of Go types.
 func describeJSONError(err error) string {
-	if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
-		return "the JSON is empty or ends too early"
-	}
-	mismatch, ok := errors.AsType[*json.UnmarshalTypeError](err)
+	mismatch, ok := errors.AsType[*jsonv1.UnmarshalTypeError](err)
 	if !ok {
 		return err.Error()
 	}

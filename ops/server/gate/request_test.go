@@ -79,9 +79,11 @@ func TestDecodeJSON(t *testing.T) {
 	}
 
 	for payload, want := range map[string]string{
-		`{"value": "a"} `:           "a",
-		`{"value": "\ud83d\ude00"}`: "😀",
-		`{"value": "\\ud83d"}`:      `\ud83d`,
+		`{"value": "a"} `:              "a",
+		`{"value": "\ud83d\ude00"}`:    "😀",
+		`{"VALUE": "a"}`:               "a",
+		`{"value": "a", "value": "b"}`: "b",
+		`{"value": "\\ud83d"}`:         `\ud83d`,
 	} {
 		if got, err := decode(payload); err != nil || got.Value != want {
 			t.Errorf("%s: got %q, %v", payload, got.Value, err)
