@@ -160,9 +160,10 @@ func isGossip(err error) bool {
 // CountStranger counts a connection or a gossip message that was refused with err. It came from the address HOST:PORT. Connections
 // that were closed or timed out do not count, because a check whether the port is open looks like that.
 func (p *Port) CountStranger(from string, err error) {
-	var op *net.OpError
-	if errors.Is(err, io.EOF) || errors.Is(err, context.DeadlineExceeded) || errors.Is(err, context.Canceled) ||
-		errors.As(err, &op) && (op.Op == "read" || op.Op == "write") {
+	if errors.Is(err, io.EOF) || errors.Is(err, context.DeadlineExceeded) || errors.Is(err, context.Canceled) {
+		return
+	}
+	if op, ok := errors.AsType[*net.OpError](err); ok && (op.Op == "read" || op.Op == "write") {
 		return
 	}
 	p.mu.Lock()

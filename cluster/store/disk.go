@@ -131,7 +131,10 @@ func (d *Disk) recordWrite(began time.Time, what string, err error) {
 	}
 }
 
-func isDiskError(err error) bool { return errors.As(err, new(syscall.Errno)) }
+func isDiskError(err error) bool {
+	_, ok := errors.AsType[syscall.Errno](err)
+	return ok
+}
 
 // IsFull reports whether a write has failed for lack of room.
 func IsFull(err error) bool { return errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) }

@@ -72,8 +72,8 @@ func subjectOf(err error) Subject {
 
 // isInputError reports whether err is about a file or an upload that the caller has supplied.
 func isInputError(err error) bool {
-	var pathErr *fs.PathError
-	var linkErr *os.LinkError
-	var sizeErr *http.MaxBytesError
-	return errors.As(err, &pathErr) || errors.As(err, &linkErr) || errors.As(err, &sizeErr)
+	_, isAboutPath := errors.AsType[*fs.PathError](err)
+	_, isAboutLink := errors.AsType[*os.LinkError](err)
+	_, isTooLarge := errors.AsType[*http.MaxBytesError](err)
+	return isAboutPath || isAboutLink || isTooLarge
 }

@@ -46,9 +46,9 @@ func checkHostPort(text string) error {
 		if len(host) > len("ipv6:") && strings.EqualFold(host[:len("ipv6:")], "ipv6:") {
 			host = host[len("ipv6:"):]
 		}
-	} else if colon := strings.LastIndexByte(text, ':'); colon >= 0 {
-		host = text[:colon]
-		port = text[colon+1:]
+	} else if before, after, hasPort := strings.CutLast(text, ":"); hasPort {
+		host = before
+		port = after
 	}
 
 	if _, err := netip.ParseAddr(host); err != nil && !mailaddr.IsHostname(host) {

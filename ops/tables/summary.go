@@ -28,12 +28,17 @@ func (e summarizedError) Summary() (cause, hint string) {
 	return e.cause, e.hint
 }
 
+// A summarizer is an error of this package or of package cluster that has a summary.
+type summarizer interface {
+	error
+	Summary() (cause, hint string)
+}
+
 // withKeepModifiedHint returns an error whose text and summary both advise --keep-modified, before any hint that it has already.
 func withKeepModifiedHint(err error) error {
 	const hint = "to keep the later changes and undo the rest, add --keep-modified"
 	hinted := summarizedError{error: fmt.Errorf("%w; %s", err, hint), cause: err.Error(), hint: hint}
-	var summarized interface{ Summary() (cause, hint string) }
-	if errors.As(err, &summarized) {
+	if summarized, ok := errors.AsType[summarizer](err); ok {
 		var earlierHint string
 		hinted.cause, earlierHint = summarized.Summary()
 		if earlierHint != "" {

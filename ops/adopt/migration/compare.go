@@ -234,8 +234,11 @@ func (l Live) definitionOf(name string) string {
 
 // splitService returns the name/type of a parameter's service, which is empty for main.cf, and its plain name.
 func splitService(parameter string) (service, name string) {
-	at := strings.LastIndexByte(parameter, '/')
-	return parameter[:max(at, 0)], parameter[at+1:]
+	service, name, hasService := strings.CutLast(parameter, "/")
+	if !hasService {
+		return "", parameter
+	}
+	return service, name
 }
 
 func fileOf(parameter string) string {

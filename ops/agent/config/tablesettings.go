@@ -138,9 +138,9 @@ func parseSource(word string) (sourcesync.Table, error) {
 // parseSourceInterval parses [TABLE=]DURATION.
 func parseSourceInterval(word string) (database.Interval, error) {
 	table := ""
-	if i := strings.LastIndexByte(word, '='); i >= 0 {
-		table = word[:i]
-		word = word[i+1:]
+	if before, after, hasTable := strings.CutLast(word, "="); hasTable {
+		table = before
+		word = after
 	}
 	every, err := duration(time.Second)(word)
 	if err != nil {

@@ -50,8 +50,10 @@ func (v Verifier) Authenticate(ctx context.Context, secret string) (Caller, erro
 		return Caller{}, errTokenMissing
 	}
 	// A token name may contain dots, but the random part does not.
-	separator := strings.LastIndexByte(secret, '.')
-	name := secret[:max(separator, 0)]
+	name, _, hasName := strings.CutLast(secret, ".")
+	if !hasName {
+		name = ""
+	}
 
 	return v.verifyToken(ctx, name, func(stored storedToken) bool {
 		return subtle.ConstantTimeCompare(stored.Hash, stored.hashOf(secret)) == 1

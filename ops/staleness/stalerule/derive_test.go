@@ -150,8 +150,8 @@ func noTargets() stale.Targets {
 }
 
 func missOf(lookup string) stale.Miss {
-	slash := strings.LastIndexByte(lookup, '/')
-	return stale.Miss{Table: lookup[:slash], Key: []byte(lookup[slash+1:])}
+	table, key, _ := strings.CutLast(lookup, "/")
+	return stale.Miss{Table: table, Key: []byte(key)}
 }
 
 // TestDerive_Covered ensures that a table counts as covered if the configuration names it, even in a search without a decider.

@@ -25,8 +25,11 @@ type Parameter struct {
 
 // NewParameter returns the parameter with a name as postconf(1) prints it.
 func NewParameter(name, raw string) *Parameter {
-	at := strings.LastIndexByte(name, '/')
-	return &Parameter{Service: name[:max(at, 0)], Name: name[at+1:], Raw: raw}
+	service, plainName, hasService := strings.CutLast(name, "/")
+	if !hasService {
+		return &Parameter{Name: name, Raw: raw}
+	}
+	return &Parameter{Service: service, Name: plainName, Raw: raw}
 }
 
 // String returns the name of the parameter as postconf(1) prints it, such as smtp/inet/mynetworks.
