@@ -104,16 +104,20 @@ var transcript = section{page: readme, heading: "Use it"}
 // connectPostfix is the session on a relay without systemd.
 var connectPostfix = section{page: installation, heading: "Connect Postfix"}
 
-// readSession returns the first block below a heading: commands, each with its prompt and its output.
+// readSession returns the console blocks below a heading as one text: commands, each with its prompt and its output.
 func readSession(t *testing.T, where section) string {
 	page := string(clitest.ReadFile(t, filepath.Join(moduleRoot, where.page)))
 	_, text, _ := strings.Cut(page, "# "+where.heading+"\n")
-	_, text, _ = strings.Cut(text, "```console\n")
-	block, _, found := strings.Cut(text, "```")
-	if !found {
+	text, _, _ = strings.Cut(text, "\n##") // A comment in a block has only one "#".
+	var session strings.Builder
+	for _, rest := range strings.Split(text, "```console\n")[1:] {
+		block, _, _ := strings.Cut(rest, "```")
+		session.WriteString(block)
+	}
+	if session.Len() == 0 {
 		t.Fatalf("%s has no commands under %q", where.page, where.heading)
 	}
-	return block
+	return session.String()
 }
 
 // transcriptVariables divides the README's transcript into shell variables, so that testdata/deploy can check the relays in between. Each
@@ -124,7 +128,7 @@ func transcriptVariables(t *testing.T) string {
 	var variables strings.Builder
 	for _, part := range []struct{ name, nextStep string }{
 		{name: "readme_install", nextStep: "# Form a cluster"},
-		{name: "readme_migration", nextStep: "# A few seconds later"},
+		{name: "readme_migration", nextStep: "# A moment later"},
 		{name: "readme_changes", nextStep: "# Restore the table"},
 		{name: "readme_restore", nextStep: "# Return mx2"},
 	} {
