@@ -79,6 +79,7 @@ const (
 	noSystemd   place = "make test-all: TestReadme_Deploy, on a relay without systemd"
 	twoRelays   place = "make test-all: TestReadme_Deploy, on two relays"
 	threeRelays place = "make site"
+	asPlugin    place = "make test: TestManual_NagiosPlugin"
 	thisRun     place = "this run"
 	untested    place = ""
 )
@@ -166,6 +167,8 @@ func placeOf(where section, command string) place {
 		return twoRelays
 	case where == connectPostfix:
 		return noSystemd
+	case where == nagiosPlugin:
+		return asPlugin
 	case strings.HasPrefix(command, "postraft invite | ssh ") && strings.HasSuffix(command, " postraft init --join -"):
 		return threeRelays
 	case relaySections[where] != "" && slices.Contains(relayPrograms, program):

@@ -63,7 +63,7 @@ var manPages = []manPage{
 		whatis:  "postraft-operations - install, operate and troubleshoot a postraft cluster",
 		pages: []string{
 			"concepts.md", "tutorial.md", "installation.md", "files.md", "console.md", "api.md", "nodes.md", "failures.md", "backup.md",
-			"security.md", "recipes.md", "limits.md", "benchmarks.md",
+			"security.md", "recipes.md", "limits.md", "benchmarks.md", "glossary.md",
 		},
 		sections: []string{"Packages and files", "Upgrading and downgrading", "Disaster recovery"},
 	},

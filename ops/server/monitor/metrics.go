@@ -130,7 +130,7 @@ func writeTableMetrics(w metricWriter, status api.Status) {
 		tableLabel := label{"table", table.Name}
 		w.gauge("table_entries", "Number of entries in a table.", float64(table.Entries), tableLabel)
 		w.gauge("table_bytes", "Total size of the keys and values of a table.", float64(table.Bytes), tableLabel)
-		w.gauge("table_version", "Raft index of the last change of a table.", float64(table.Version), tableLabel)
+		w.gauge("table_version", "Number of the last change or restore of a table.", float64(table.Version), tableLabel)
 		if !table.Settings.IsCache() {
 			continue
 		}

@@ -38,7 +38,7 @@ To add a node, use "postraft invite" or "postraft join". To remove one, use "pos
 		RunE:      a.RunE(c.run),
 	}
 	cmd.Flags().BoolVar(&c.byPostfix, "postfix", false, "group the relays by their Postfix configuration, and show what differs")
-	a.AddVerboseFlag(cmd, "the IDs and the applied raft indexes")
+	a.AddVerboseFlag(cmd, "the IDs and the number of each node's last change")
 	return cmd
 }
 

@@ -51,7 +51,7 @@ changes anything. Use it only if half of the voters or more have lost their data
 nodes that has been reset or reinstalled: run it on the other one.
 
 Run it on exactly one surviving node, and then start its agent. Choose the node with the highest last term, and among several
-such nodes the one with the highest last entry. All log entries are kept, including those after the applied index, which may
+such nodes the one with the highest last entry. All log entries are kept, including those after the last applied one, which may
 never have been acknowledged. Once its tables are verified, reset the other survivors, because their data belongs to the
 previous cluster.
 

@@ -35,8 +35,8 @@ On a terminal, it lists them newest first, with local times, and says how to und
 with the entries that it has changed.
 
 In a pipe, there is one line for each changed entry, newest first, and no limit. The times are in UTC, and the column WAY
-says how a change was made. The first column is the number for --index and --at-version. With TABLE and KEY, the oldest
-change comes first.
+says how a change was made. The first column is the change number, for --index and --at-version. With TABLE and KEY, the
+oldest change comes first.
 
 With TABLE, --json prints the previous versions of that table, and the changes of KEY. With --by, --since, --no-caches or
 --limit, both a pipe and --json always get the list of changes, newest first.`,

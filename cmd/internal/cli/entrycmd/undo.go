@@ -52,16 +52,21 @@ func NewUndo(a *app.App) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "undo [TABLE KEY]",
 		Short: "Revert a change",
-		Long: `With TABLE and KEY, reverts the latest change of that entry, or its change at --index. With only --index, atomically reverts
-the whole change: a replace, batch, import, apply, restore or drop. On a terminal, it names the first entries that it has reverted.
+		Long: `To revert the latest change of one entry, give its TABLE and KEY. To revert an earlier change of that entry, add --index with the
+change number that "postraft history" shows.
 
-The undo of "snapshot restore" skips the tokens, the caches of Postfix, and entries that a source or a watched file has imported
-since. The restore prints separate commands for tokens, caches and settings.
+To revert a whole change, such as an import, apply, replace, batch, restore or drop, give only --index. The undo is atomic, and on a
+terminal it lists the first entries that it has reverted.
 
-Exits 1 without changing anything if an affected entry has been modified since, or if the change is no longer in this node's history.
-With --keep-modified, such entries keep their newer values and are named, and the rest of the change is reverted. The undo of
-a restore, or of another undo, then also keeps and names each table whose later changes it cannot merge, such as an edited regexp
-table, and exits 0 even if nothing is left to undo. It names the reverted entries too if they were modified since, as by a ban.`,
+If somebody has modified one of the entries since, the command changes nothing and exits 1. Repeat it with --keep-modified to leave
+the modified entries as they are, and revert the rest. It also exits 1 if the change is no longer in this node's history.
+
+To undo "snapshot restore", run all the commands that the restore has printed. This command alone does not revert tokens, settings,
+the caches of Postfix, or entries that a source or a watched file has imported since.
+
+When you undo a restore or another undo with --keep-modified, read the warnings. They list the entries that you should check, and
+each table that was kept whole because its later changes cannot be merged, such as an edited regexp table. The command then exits 0
+even if nothing was left to undo.`,
 		Example: `  postraft undo virtual_alias info@example.com
   postraft undo --index 1234`,
 		Args:              c.checkArgs,
@@ -72,7 +77,7 @@ table, and exits 0 even if nothing is left to undo. It names the reverted entrie
 	addNoFoldFlag(cmd, &c.noFold)
 	app.AddDryRunFlag(cmd, &c.dryRun)
 	app.AddOverrideSourceFlag(cmd, &c.force)
-	cmd.Flags().Uint64Var(&c.index, "index", 0, "`index` of the change, as shown by history (default: the newest change of the key)")
+	cmd.Flags().Uint64Var(&c.index, "index", 0, "number of the `change`, as shown by history (default: the newest change of the key)")
 	cmd.Flags().BoolVar(&c.keepModified, "keep-modified", false, "with only --index: keep the entries that were modified since, and undo the rest")
 	return cmd
 }
@@ -81,7 +86,7 @@ func (c *undoCommand) checkArgs(_ *cobra.Command, args []string) error {
 	if len(args) == 2 || len(args) == 0 && c.index != 0 {
 		return nil
 	}
-	advice := "find the change and its index with: " + c.Suggest("history").String()
+	advice := "find the change and its number with: " + c.Suggest("history").String()
 	if index, err := strconv.ParseUint(strings.Join(args, " "), 10, 64); err == nil {
 		advice = "you may mean: " + c.UndoByIndex(index).String()
 	}

@@ -36,15 +36,15 @@ its effect on mail and its remedy. The list includes what "postraft check" finds
 --timeout. A line for each Postfix instance then says whether it is connected to the agent.
 
 --verbose adds the details, such as the node's ID and the fingerprint of the API's certificate.
-Output to a pipe always includes them. In the list of tables, EARLIEST is the earliest version that
-"postraft table restore" can restore.
+Output to a pipe always includes them. In the list of tables, EARLIEST is the lowest change number that
+"postraft table restore" accepts.
 
 --check is for monitoring. It prints only the verdict and the problems, and exits 1 if the agent reports one. What
 "postraft check" finds appears only on a terminal, and does not change the exit code.
 
-With --wait-index, it first waits until this node has applied that raft index, and with --all until every live member has.
-After --timeout it lists the members that lag and exits 75. Commands that change tables print the index with --json.
---all alone shows how far each member is behind.`,
+With --wait-index, it first waits until this node has applied the change with that number, and with --all until every live
+member has. After --timeout it lists the members that lag and exits 75. With --json, commands that change tables print the
+change number in the field "index". --all alone shows how far each member is behind.`,
 		Example: `  postraft status
   postraft status --check
   postraft status --wait-index 1234 --all`,
@@ -52,9 +52,9 @@ After --timeout it lists the members that lag and exits 75. Commands that change
 		RunE: a.RunE(c.run),
 	}
 	flags := cmd.Flags()
-	flags.Uint64Var(&c.waitIndex, "wait-index", 0, "wait until this raft `index` is applied")
+	flags.Uint64Var(&c.waitIndex, "wait-index", 0, "wait until the `change` with this number is applied")
 	flags.BoolVar(&c.all, "all", false, "wait for every live member, or show how far each is behind")
-	flags.BoolVar(&c.ready, "ready", false, "health check: print nothing, and exit 75 unless this node serves lookups")
+	flags.BoolVar(&c.ready, "ready", false, "health check: print nothing, and exit 0 if the agent runs and has caught up")
 	flags.BoolVar(&c.check, "check", false, "print only the verdict and the problems, and exit 1 if the agent reports one")
 	flags.BoolVarP(&c.Verbose, "verbose", "v", false, "on a terminal, add all warnings, notes, identifiers, mirrors and tables")
 	cmd.MarkFlagsMutuallyExclusive("ready", "all", "check")

@@ -23,10 +23,10 @@ type restoreCommand struct {
 func newRestoreCommand(a *app.App) *cobra.Command {
 	c := &restoreCommand{App: a}
 	cmd := &cobra.Command{
-		Use:   "restore NAME --at-version V",
+		Use:   "restore NAME --at-version CHANGE",
 		Short: "Restore a previous version of a table",
 		Long: `Restores a previous version of a table from this node's history, also if the table was dropped. This reverts all later changes
-of the table. "postraft history TABLE" lists the changes; the version is the number of the last one to keep.`,
+of the table. "postraft history TABLE" lists the changes. Give --at-version the number of the last one to keep.`,
 		Example:           "  postraft table restore virtual_alias --at-version 1234 --dry-run",
 		Args:              cobra.MatchAll(app.ExactArgs(1), c.requireVersion),
 		ValidArgsFunction: a.CompleteTable,
@@ -34,7 +34,7 @@ of the table. "postraft history TABLE" lists the changes; the version is the num
 	}
 	app.AddDryRunFlag(cmd, &c.dryRun)
 	app.AddOverrideSourceFlag(cmd, &c.force)
-	cmd.Flags().Uint64Var(&c.version, "at-version", 0, "`index` of the version, as shown by history in the column CHANGE")
+	cmd.Flags().Uint64Var(&c.version, "at-version", 0, "number of the last `change` to keep, as shown by history")
 	cmd.MarkFlagRequired("at-version")
 	return cmd
 }

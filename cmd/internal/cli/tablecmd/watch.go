@@ -31,7 +31,7 @@ resumes where it stopped. If the agent is still down after --timeout, the comman
 		ValidArgsFunction: a.CompleteTable,
 		RunE:              a.RunE(c.run),
 	}
-	cmd.Flags().Uint64Var(&c.from, "from", 0, "start with the changes after this `index` (default: only new changes)")
+	cmd.Flags().Uint64Var(&c.from, "from", 0, "start after the `change` with this number (default: only new changes)")
 	return cmd
 }
 
