@@ -33,12 +33,6 @@ const (
 // IsPattern reports whether tables of this type hold patterns.
 func IsPattern(typ string) bool { return typ == TypeCIDR || typ == TypeRegexp || typ == TypePCRE }
 
-// DatabaseSuffix returns what postmap(1) adds to the name of a text file for the database that it makes of it. It is empty for
-// types without a database.
-func DatabaseSuffix(typ string) string {
-	return map[string]string{"hash": ".db", "btree": ".db", "lmdb": ".lmdb", "cdb": ".cdb", "dbm": ".pag", "sdbm": ".pag"}[typ]
-}
-
 // MaxNameLen is the longest name of a raft table in bytes.
 const MaxNameLen = 128
 

@@ -21,8 +21,8 @@ type TableWord struct {
 }
 
 // types has the table types of Postfix, and raft.
-var types = strings.Fields("hash btree lmdb cdb dbm sdbm texthash cidr regexp pcre unionmap pipemap static inline randmap fail " +
-	"internal environ nis nisplus netinfo ldap mysql pgsql mongodb memcache socketmap tcp sqlite debug " + dict.RaftType)
+var types = append(dict.DatabaseTypes(), strings.Fields("texthash cidr regexp pcre unionmap pipemap static inline randmap fail "+
+	"internal environ nis nisplus netinfo ldap mysql pgsql mongodb memcache socketmap tcp sqlite debug "+dict.RaftType)...)
 
 // IsTable reports whether type:name is a table. Values in main.cf have many other words with a colon.
 func IsTable(typ, name string) bool {

@@ -10,6 +10,8 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -156,13 +158,12 @@ func CheckTarget(target dict.Name) error {
 	if target.Type == "texthash" || dict.IsPattern(target.Type) {
 		return nil
 	}
-	// A dbm or sdbm table has two files, .pag and .dir, which cannot be replaced atomically.
-	suffix := dict.DatabaseSuffix(target.Type)
-	if suffix != "" && suffix != ".pag" {
+	databaseTypes := dict.SingleFileDatabaseTypes() // Two files cannot be replaced atomically.
+	if slices.Contains(databaseTypes, target.Type) {
 		return nil
 	}
-	return api.Errorf(api.BadData, "a table of type %s cannot be mirrored: want lmdb, hash, btree, cdb, texthash, cidr, regexp or pcre",
-		target.Type)
+	return api.Errorf(api.BadData, "a table of type %s cannot be mirrored: want %s, texthash, cidr, regexp or pcre",
+		target.Type, strings.Join(databaseTypes, ", "))
 }
 
 // State returns the outcome of the latest check. It is safe for concurrent use.

@@ -23,8 +23,8 @@ func (m *Mirror) buildDatabase(ctx context.Context, target dict.Name, entries in
 	if err := m.runPostfix(ctx, program, io.Discard, target.String()); err != nil {
 		return err
 	}
-	if target.Type == "cdb" {
-		return nil // cdb cannot be listed, but postmap does report its write errors
+	if dict.DatabaseTypeOf(target.Type).IsUnlistable {
+		return nil // For cdb, postmap does report its write errors.
 	}
 
 	stored, err := m.countEntries(ctx, program, target, format.Aliases)

@@ -109,7 +109,7 @@ func (r *runner) addRedirectedStamps(ctx context.Context) error {
 	if !m.hadStamp {
 		return nil
 	}
-	for _, namedType := range []string{"hash", "btree"} {
+	for _, namedType := range dict.BerkeleyDBTypes() {
 		opened := r.redirects.Resolve(ctx, dict.Name{Type: namedType, Map: stamp.Path(m.Target.Map)})
 		if !fsutil.IsMissing(dbfile.FileOf(opened.String())) {
 			continue

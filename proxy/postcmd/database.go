@@ -8,13 +8,10 @@ import (
 	"postraft/dict"
 )
 
-// redirectedBy has the parameter with the type that replaces each type of Berkeley DB.
-var redirectedBy = map[string]string{"hash": "default_database_type", "btree": "default_cache_db_type"}
-
 // DatabaseType returns the type as which Postfix opens a table. Since 3.11, non_bdb_migration_level can redirect hash and
 // btree to other types, which have other files.
 func (postfix Postfix) DatabaseType(ctx context.Context, table dict.Name) (string, error) {
-	parameter := redirectedBy[table.Type]
+	parameter := dict.DatabaseTypeOf(table.Type).RedirectParameter
 	if parameter == "" {
 		return table.Type, nil
 	}
@@ -27,7 +24,7 @@ func (postfix Postfix) DatabaseType(ctx context.Context, table dict.Name) (strin
 
 // AskDatabaseType is like Postfix.DatabaseType for the instance in configDir. Like AskPostfix, it works while master.cf has a fault.
 func AskDatabaseType(ctx context.Context, configDir string, table dict.Name) (string, error) {
-	parameter := redirectedBy[table.Type]
+	parameter := dict.DatabaseTypeOf(table.Type).RedirectParameter
 	if parameter == "" {
 		return table.Type, nil
 	}
@@ -63,5 +60,5 @@ func (postfix Postfix) redirect(ctx context.Context, table dict.Name, values map
 			}
 		}
 	}
-	return values[redirectedBy[table.Type]], nil
+	return values[dict.DatabaseTypeOf(table.Type).RedirectParameter], nil
 }

@@ -142,8 +142,8 @@ func namesOf(o adoptedfile.Original) []string {
 		text = filepath.Clean(bare.Map)
 	}
 	names := []string{o.Table, text}
-	for _, indexType := range []string{"hash", "lmdb", "cdb", "dbm"} {
-		names = append(names, text+dict.DatabaseSuffix(indexType))
+	for _, suffix := range dict.DatabaseSuffixes(dict.DatabaseTypes()) {
+		names = append(names, text+suffix)
 	}
 	return names
 }

@@ -77,7 +77,7 @@ type IndexChoice struct {
 func (o Original) newestIndexedFile() (Files, error) {
 	chosen := o.indexedName()
 	newest, err := locateIndexed(chosen)
-	for _, otherType := range []string{"hash", "lmdb", "cdb"} {
+	for _, otherType := range dict.SingleFileDatabaseTypes() {
 		other, otherErr := locateIndexed(dict.Name{Type: otherType, Map: chosen.Map})
 		if otherErr == nil && other.VersionStamp.Modified > max(o.Index.Since, newest.VersionStamp.Modified) {
 			newest = other
@@ -112,7 +112,7 @@ func (o *Original) chooseIndex(now time.Time) {
 	name := o.indexedName()
 	o.Index = IndexChoice{Type: name.Type, Since: now.UnixNano()}
 	inUse := dbfile.FindFile(name.String())
-	for _, otherType := range []string{"lmdb", "cdb"} {
+	for _, otherType := range dict.RedirectTargetTypes() {
 		if inUse == name.Map+dict.DatabaseSuffix(otherType) {
 			o.Index.Type = otherType
 		}

@@ -55,7 +55,7 @@ func (r Reader) readIndexed(ctx context.Context, o Original, files Files, base *
 	scan.changed.Options = format
 
 	name := files.Indexed
-	if dict.DatabaseSuffix(name.Type) == ".db" {
+	if dict.DatabaseTypeOf(name.Type).IsBerkeleyDB() {
 		name.Type = dbfile.TypeOfDB(files.VersionPath)
 	}
 	if err := dbfile.Scan(ctx, r.ConfigDir, name, scan.visit); err != nil {

@@ -41,10 +41,10 @@ func IsWatchedAs(file api.AdoptedFile, path string) bool {
 
 // LastingAccessAdvice says how to keep a private file readable for a user when new versions replace it. path is as in watch_file.
 func LastingAccessAdvice(path, user string) string {
-	// postmap(1) rewrites the other types in place, so their databases keep an ACL.
-	if name, isDatabase := dbfile.ParseName(path); isDatabase && name.Type == "cdb" {
-		return fmt.Sprintf("every run of postmap removes that access, because it creates a new cdb file with the group and mode of the text; "+
-			"to make the access last, give the text %s the group of %s and the mode 640, unless a program needs its present group", name.Map, user)
+	if name, isDatabase := dbfile.ParseName(path); isDatabase && dict.DatabaseTypeOf(name.Type).IsRecreated {
+		return fmt.Sprintf("every run of postmap removes that access, because it creates a new %s file with the group and mode of the "+
+			"text; to make the access last, give the text %s the group of %s and the mode 640, unless a program needs its present group",
+			name.Type, name.Map, user)
 	}
 	return fmt.Sprintf("that access is lost whenever a new file is renamed into place, as rsync does; to make it last, "+
 		"let the deployment give the file the group of %s and the mode 640, unless a program needs its present group", user)

@@ -71,7 +71,8 @@ func parseMirror(word string) (mirror.Definition, error) {
 		return mirror.Definition{}, errors.New("want TABLE=TYPE:PATH with an absolute path")
 	}
 	if aliases && dict.DatabaseSuffix(target.Type) == "" {
-		return mirror.Definition{}, errors.New("aliases need a type that postalias(1) builds: lmdb, hash, btree or cdb")
+		types := strings.Join(dict.SingleFileDatabaseTypes(), ", ")
+		return mirror.Definition{}, errors.New("aliases need one of the types that postalias(1) builds: " + types)
 	}
 	if err := errors.Join(dict.CheckTableName(table), mirror.CheckTarget(target)); err != nil {
 		return mirror.Definition{}, err

@@ -42,7 +42,7 @@ type answer struct {
 // If Postfix cannot be asked, for example while main.cf has a syntax error, Resolve returns its previous result, because the running daemons
 // keep their databases too. Without a previous result, it returns the table itself.
 func (r *Redirects) Resolve(ctx context.Context, table dict.Name) dict.Name {
-	if table.Type != "hash" && table.Type != "btree" {
+	if !dict.DatabaseTypeOf(table.Type).IsBerkeleyDB() {
 		return table
 	}
 	previous, isKnown := r.answers[table]
@@ -88,7 +88,7 @@ func FindFile(table string) string {
 	if !isDatabase {
 		return ""
 	}
-	for _, databaseType := range []string{name.Type, "lmdb", "cdb"} {
+	for _, databaseType := range append([]string{name.Type}, dict.RedirectTargetTypes()...) {
 		path := name.Map + dict.DatabaseSuffix(databaseType)
 		if !fsutil.IsMissing(path) {
 			return path

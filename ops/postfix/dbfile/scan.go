@@ -6,7 +6,6 @@ import (
 	"bufio"
 	"bytes"
 	"context"
-	"encoding/binary"
 	"io"
 	"math"
 	"os"
@@ -92,24 +91,19 @@ func scanCDBFile(path string, visit Visitor) error {
 	return scanCDB(file, info.Size(), visit)
 }
 
-// The magic number of a Berkeley DB file says whether its type is hash or btree. It has the byte order of the host.
-const (
-	magicOffset = 12
-	magicSize   = 4
-	btreeMagic  = 0x053162
-)
-
-// TypeOfDB returns the type of a file that ends in .db. It is hash unless the file is known to be a btree.
+// TypeOfDB returns the type of a file that ends in .db. It is hash unless its magic number is that of another type of Berkeley DB.
 func TypeOfDB(path string) string {
 	file, err := os.Open(path)
 	if err != nil {
 		return "hash"
 	}
 	defer file.Close()
-	var magic uint32
-	err = binary.Read(io.NewSectionReader(file, magicOffset, magicSize), binary.NativeEndian, &magic)
-	if err == nil && magic == btreeMagic {
-		return "btree"
+	head, err := io.ReadAll(io.LimitReader(file, dict.DatabaseHeadSize))
+	if err != nil {
+		return "hash"
+	}
+	if typ := dict.RecognizeDatabase(head); dict.DatabaseTypeOf(typ).IsBerkeleyDB() {
+		return typ
 	}
 	return "hash"
 }

@@ -43,8 +43,9 @@ func Path(mirrorPath string) string {
 // A Postfix without Berkeley DB, as on RHEL 10, still has the built-in default hash. main.cf does not count, because one stamp serves all
 // instances of a host, and must get the same type again after a loss.
 func Type(builtinDefault string, installed []string) string {
-	for _, candidate := range []string{builtinDefault, "lmdb", "cdb", "hash", "btree"} {
-		if slices.Contains(installed, candidate) && slices.Contains(FileSuffixes(), dict.DatabaseSuffix(candidate)) {
+	// Berkeley DB comes last, because a stamp whose type Postfix redirects needs a second file.
+	for _, candidate := range slices.Concat([]string{builtinDefault}, dict.RedirectTargetTypes(), dict.BerkeleyDBTypes()) {
+		if slices.Contains(installed, candidate) && slices.Contains(dict.SingleFileDatabaseTypes(), candidate) {
 			return candidate
 		}
 	}
@@ -62,7 +63,7 @@ func Shielded(stamp string) string {
 
 // FileSuffixes returns what can follow the Path in the name of a stamp's file, depending on the type of the database.
 func FileSuffixes() []string {
-	return []string{".db", ".lmdb", ".cdb"}
+	return dict.DatabaseSuffixes(dict.SingleFileDatabaseTypes())
 }
 
 // Is reports whether a table, given as type:path, is a stamp.
@@ -79,8 +80,8 @@ func IsRetyped(table string) bool {
 		_, err := os.Stat(path + fileSuffix)
 		return err == nil
 	}
-	own := dict.DatabaseSuffix(tableType)
-	return Is(table) && own != ".db" && !exists(own) && slices.ContainsFunc(FileSuffixes(), exists)
+	own := dict.DatabaseTypeOf(tableType)
+	return Is(table) && !own.IsBerkeleyDB() && !exists(own.Suffix) && slices.ContainsFunc(FileSuffixes(), exists)
 }
 
 // IsNeeded reports whether Postfix reads a mirror, given as type:path, only once per process.

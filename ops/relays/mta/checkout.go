@@ -17,8 +17,8 @@ import (
 )
 
 // allTableTypes has the types that some build of Postfix supports. The relay of a checkout may have any of them.
-var allTableTypes = strings.Fields(`btree cdb cidr dbm debug environ fail hash inline internal ldap lmdb memcache mongodb mysql netinfo nis
-	nisplus pcre pgsql pipemap proxy randmap regexp sdbm socketmap sqlite static tcp texthash unionmap unix`)
+var allTableTypes = append(dict.DatabaseTypes(), strings.Fields(`cidr debug environ fail inline internal ldap memcache mongodb mysql netinfo
+	nis nisplus pcre pgsql pipemap proxy randmap regexp socketmap sqlite static tcp texthash unionmap unix`)...)
 
 // isOfThisHost reports whether the installed Postfix runs with a configuration.
 func isOfThisHost(snapshot *postfix.Snapshot, config *conf.Config) bool {

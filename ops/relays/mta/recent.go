@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"postraft/dict"
 	"postraft/ops/postfix"
 )
 
@@ -24,7 +25,7 @@ const (
 )
 
 // singleFileTypes are the table types whose answers depend on nothing but the table's name and the one file that it may name.
-var singleFileTypes = []string{"btree", "cdb", "cidr", "hash", "inline", "lmdb", "pcre", "regexp", "static", "texthash"}
+var singleFileTypes = append(dict.SingleFileDatabaseTypes(), "cidr", "inline", "pcre", "regexp", "static", "texthash")
 
 // A tableVersion identifies the content of a table. The zero value stands for a content that may change unnoticed.
 type tableVersion struct {

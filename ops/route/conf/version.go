@@ -60,17 +60,11 @@ func (s *Service) Unwrap(table string) string {
 	return inner
 }
 
-// redirectParameters gives, for each type of Berkeley DB, the parameter with the type that replaces it by default.
-var redirectParameters = map[string]string{
-	"hash":  "default_database_type",
-	"btree": "default_cache_db_type",
-}
-
 // Redirects reports whether Postfix opens the tables of a type as another type, which has other files. Postfix 3.11 can
 // do that for hash and btree; see NON_BERKELEYDB_README.
 func (c *Config) Redirects(typ string) bool {
 	level := c.Value("non_bdb_migration_level")
-	return redirectParameters[typ] != "" && (strings.EqualFold(level, "enable-redirect") || c.Reindexes())
+	return dict.DatabaseTypeOf(typ).IsBerkeleyDB() && (strings.EqualFold(level, "enable-redirect") || c.Reindexes())
 }
 
 // Reindexes reports whether Postfix builds the missing file of a redirected table, if the Berkeley DB file exists.
@@ -83,12 +77,13 @@ func (c *Config) whyNotRedirected(typ string) (fault, hint string) {
 	if c.Value("non_bdb_custom_mapping") != "" {
 		return "", "" // Only a lookup can tell the new type.
 	}
-	parameter := redirectParameters[typ]
+	parameter := dict.DatabaseTypeOf(typ).RedirectParameter
 	target := c.Value(parameter)
-	if redirectParameters[target] == "" && c.supports(target) {
+	if !dict.DatabaseTypeOf(target).IsBerkeleyDB() && c.supports(target) {
 		return "", ""
 	}
-	return fmt.Sprintf("cannot be redirected to the type %q", target), "set " + parameter + " to lmdb or cdb, and install that type"
+	hint = fmt.Sprintf("set %s to %s, and install that type", parameter, strings.Join(dict.RedirectTargetTypes(), " or "))
+	return fmt.Sprintf("cannot be redirected to the type %q", target), hint
 }
 
 // supports reports whether Postfix has, or may have, a type of tables.

@@ -60,7 +60,7 @@ func (w *Watcher) explainImportError(err error) error {
 // tableCommand returns a subcommand of "postraft table" that reads the file as the Watcher does.
 func (w *Watcher) tableCommand(subcommand string) string {
 	database, isDatabase := dbfile.ParseName(w.realPath())
-	if isDatabase && database.Type == "cdb" { // Not every postmap(1) can list this type, so its text has to do.
+	if isDatabase && dict.DatabaseTypeOf(database.Type).IsUnlistable { // Its text has to do.
 		return fmt.Sprintf("postraft table %s %s %s", subcommand, w.Table, tablefile.ShellQuote(database.Map))
 	}
 	if isDatabase {

@@ -76,8 +76,8 @@ func notifyOfReplacements(ctx context.Context, watched string, replacedCh chan<-
 func possibleFiles(watched string) []string {
 	paths := []string{filepath.Clean(dbfile.FileOf(watched))}
 	if database, isDatabase := dbfile.ParseName(watched); isDatabase {
-		for _, databaseType := range []string{"hash", "lmdb", "cdb"} {
-			paths = append(paths, filepath.Clean(database.Map+dict.DatabaseSuffix(databaseType)))
+		for _, suffix := range dict.DatabaseSuffixes(dict.SingleFileDatabaseTypes()) {
+			paths = append(paths, filepath.Clean(database.Map+suffix))
 		}
 	}
 	return paths

@@ -4,24 +4,16 @@ package hint
 
 import (
 	"bytes"
-	"encoding/binary"
 	"fmt"
 	"path/filepath"
 	"regexp"
 	"strings"
+
+	"postraft/dict"
 )
 
 // HeadSize is how many bytes from the start of a file are needed to recognize it.
 const HeadSize = 4096
-
-// These are the magic numbers of the files that postmap(1) writes, and their offsets in bytes.
-const (
-	berkeleyHashMagic  = 0x00061561
-	berkeleyBtreeMagic = 0x00053162
-	berkeleyOffset     = 12
-	lmdbMagic          = 0xbeefc0de
-	lmdbOffset         = 16
-)
 
 // ForBinaryFile says what a file is and how to get its text, if it is certainly not text. head is the start of the file.
 func ForBinaryFile(name string, head []byte) string {
@@ -45,26 +37,13 @@ func ForBinaryFile(name string, head []byte) string {
 
 // indexedType returns the Postfix table type of a file that postmap has written, or "" for any other file.
 func indexedType(name string, head []byte) string {
-	switch {
-	case hasMagic(head, berkeleyOffset, berkeleyHashMagic):
-		return "hash"
-	case hasMagic(head, berkeleyOffset, berkeleyBtreeMagic):
-		return "btree"
-	case hasMagic(head, lmdbOffset, lmdbMagic):
-		return "lmdb"
-	case filepath.Ext(name) == ".cdb" && bytes.Contains(head, []byte{0, 0, 0, 0}): // This format has no magic number.
+	if tableType := dict.RecognizeDatabase(head); tableType != "" {
+		return tableType
+	}
+	if filepath.Ext(name) == dict.DatabaseSuffix("cdb") && bytes.Contains(head, []byte{0, 0, 0, 0}) { // This format has no magic number.
 		return "cdb"
-	default:
-		return ""
 	}
-}
-
-// hasMagic accepts both byte orders, because a database has that of the host that wrote it.
-func hasMagic(head []byte, offset int, magic uint32) bool {
-	if len(head) < offset+4 {
-		return false
-	}
-	return binary.LittleEndian.Uint32(head[offset:]) == magic || binary.BigEndian.Uint32(head[offset:]) == magic
+	return ""
 }
 
 // querySetting matches a line that is typical of the files of mysql_table(5), ldap_table(5) and their like.

@@ -3,14 +3,19 @@ package hint
 import (
 	"net/netip"
 	"path"
+	"slices"
 	"strings"
+
+	"postraft/dict"
 )
 
-// These are the table types of Postfix that raft tables replace under another name.
-const (
-	indexedTypes  = "btree cdb dbm lmdb sdbm texthash"
-	databaseTypes = "ldap mysql pgsql sqlite"
-)
+// databaseTypes are the table types of Postfix that a raft table replaces with a source.
+const databaseTypes = "ldap mysql pgsql sqlite"
+
+// hasFixedKeys reports whether a raft table of the type hash replaces a table type of Postfix.
+func hasFixedKeys(tableType string) bool {
+	return dict.DatabaseSuffix(tableType) != "" || tableType == "texthash"
+}
 
 // ForTable returns the hint for an argument that should be one of the tables, but is not.
 func ForTable(typed string, tables []string) string {
@@ -22,7 +27,7 @@ func ForTable(typed string, tables []string) string {
 		return DidYouMean(similar)
 	}
 	switch {
-	case strings.ContainsAny(typed, ":/"), strings.HasSuffix(typed, ".db"):
+	case strings.ContainsAny(typed, ":/"), slices.Contains(dict.DatabaseSuffixes(dict.DatabaseTypes()), path.Ext(typed)):
 		return `a table has a plain name such as "virtual", without a type or a path`
 	case strings.Contains(typed, "."): // This is probably a domain.
 		return keyHint
@@ -57,7 +62,7 @@ func similarTables(typed string, tables []string) []string {
 // ForTableType returns the hint for a table type that only Postfix has.
 func ForTableType(tableType string) string {
 	switch {
-	case isOneOf(tableType, indexedTypes):
+	case hasFixedKeys(tableType) && tableType != dict.TypeHash:
 		return "use --type hash for every table of fixed keys"
 	case isOneOf(tableType, databaseTypes):
 		return howToAddSource
@@ -76,7 +81,7 @@ func ForMissingFile(name string) string {
 		return howToAddSource
 	case isOneOf(tableType, "cidr regexp pcre"):
 		return "name the file without its type: " + file + "; a new table needs --type " + tableType
-	case tableType == "hash", isOneOf(tableType, indexedTypes):
+	case hasFixedKeys(tableType):
 		return "name the file without its type: " + file
 	default:
 		return ""

@@ -144,7 +144,7 @@ func (s *Settings) DatabaseType() string {
 	if !s.LacksType(preferred) {
 		return preferred
 	}
-	for _, other := range []string{"lmdb", "hash", "btree", "cdb"} {
+	for _, other := range dict.SingleFileDatabaseTypes() {
 		if slices.Contains(s.Types, other) {
 			return other
 		}

@@ -21,6 +21,7 @@ import (
 	"strconv"
 	"strings"
 
+	"postraft/dict"
 	"postraft/ops/adopt/adoptedfile"
 	"postraft/ops/api"
 )
@@ -64,11 +65,21 @@ var (
 	mayMeanGenerated = regexp.MustCompile(`(?i)managed|(do not|don't|never) (edit|modify|change)`)
 
 	// aboutDatabase matches "virtual.db is generated from this file", which is advice for the people who edit the text.
-	aboutDatabase = regexp.MustCompile(`(?i)\.(db|lmdb|cdb)\b.*generated|generated (by|with) (running )?\W?(postmap|postalias|newaliases)|` +
-		`(edit|modify|change) (the )?\S*\.(db|lmdb|cdb)\b`)
+	aboutDatabase = regexp.MustCompile(`(?i)` + anyDatabaseSuffix() + `.*generated|` +
+		`generated (by|with) (running )?\W?(postmap|postalias|newaliases)|` +
+		`(edit|modify|change) (the )?\S*` + anyDatabaseSuffix())
 
 	mailAddress = regexp.MustCompile(`\S+@\S+`)
 )
+
+// anyDatabaseSuffix returns a regular expression that matches the end of the name of an indexed file, such as ".db".
+func anyDatabaseSuffix() string {
+	var alternatives []string
+	for _, suffix := range dict.DatabaseSuffixes(dict.DatabaseTypes()) {
+		alternatives = append(alternatives, regexp.QuoteMeta(suffix))
+	}
+	return `(` + strings.Join(alternatives, "|") + `)\b`
+}
 
 // programDirectory matches the path of a file in a directory where programs keep their data.
 var programDirectory = regexp.MustCompile(`^/var/(lib|spool|cache|run)/|^/run/|/(` + mailPrograms + `)/`)
