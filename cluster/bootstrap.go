@@ -160,7 +160,7 @@ func (b *bootstrapper) collectPledges(members map[string]gossip.Member) (map[str
 }
 
 // firstConfiguration chooses the founding servers among the members that have pledged. It leaves out members that share a name,
-// because all but one of them are about to stop (package conflict).
+// because all but one of them are about to stop (conflict.go).
 func (b *bootstrapper) firstConfiguration(pledged map[string]gossip.Member) (raft.Configuration, error) {
 	byName := groupByName(slices.Collect(maps.Keys(pledged)))
 	founders := slices.DeleteFunc(b.candidates(pledged), func(id string) bool { return len(byName[nameOf(id)]) > 1 })

@@ -51,15 +51,14 @@
 //
 // # Internal packages
 //
-// This package has the goroutines of a node, and its requests to other nodes. The parts that need no running node are in
+// This package has the goroutines of a node, and its requests to other nodes. Larger parts that need no running node are in
 // cluster/internal, each with its own tests:
 //
 //	freshness   whether the node may answer a lookup
 //	membership  which change of the raft configuration is due
-//	conflict    whether the node must stop because of another agent
 //	attempt     whether a failed command, such as a removal, may still take effect
 //	writequeue  the waiting writes and their batches
-//	inspect     whether a data directory is damaged; it reads the files with the packages wal, snapdir and votefile
+//	inspect     whether a data directory is damaged; it reads the files with the packages wal and snapdir
 //	disk        the open data directory: ids, replay after a restart, and write failures
 //
 // The packages consensus, event, logbridge and wait are small helpers.

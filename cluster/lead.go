@@ -12,7 +12,6 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"postraft/cluster/internal/clock"
 	"postraft/cluster/internal/consensus"
 	"postraft/cluster/internal/event"
 	"postraft/cluster/internal/membership"
@@ -41,7 +40,7 @@ type leader struct {
 
 	mu     sync.Mutex
 	health map[string]*serverHealth // of the servers, by id; guarded by mu
-	time   clock.Epoch              // the agreed time; guarded by mu
+	time   clockEpoch               // the agreed time; guarded by mu
 }
 
 // leadWhenElected does the work of a leader each time this node is elected, until the node ends.
@@ -67,7 +66,7 @@ func (n *Node) lead(ctx context.Context) {
 		health:       map[string]*serverHealth{},
 		differing:    map[string]uint64{},
 		silentBefore: n.report.Load().Silent,
-		time:         clock.Epoch(n.epoch.Load()),
+		time:         clockEpoch(n.epoch.Load()),
 	}
 	if l.commitFirst(ctx) == nil {
 		n.disk.SetClusterID(cmp.Or(n.disk.ClusterID(), rand.Text()))

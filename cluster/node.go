@@ -48,7 +48,7 @@ type Node struct {
 	lastProbe atomic.Pointer[memberProbe]   // nil until the members have been listed
 
 	leaderIndex *leaderIndex // for CatchUp
-	epoch       atomic.Int64 // the clock.Epoch of the agreed time; 0 until a leader has told it
+	epoch       atomic.Int64 // the clockEpoch of the agreed time; 0 until a leader has told it
 }
 
 // A nodeBase is what all parts of a node share from Open to Close.

@@ -9,7 +9,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"postraft/cluster/internal/conflict"
 	"postraft/cluster/internal/freshness"
 	"postraft/dict"
 	"postraft/dict/base/wait"
@@ -19,13 +18,10 @@ import (
 // removed while it was down needs some time to notice that.
 const otherClusterAfter = 3 * time.Second
 
-// ErrCopiedData says that a node has stopped because another agent runs with the same node ID, as after a host was cloned.
-var ErrCopiedData = conflict.ErrCopiedData
-
 // A survey asks other agents for their status once a second. Gossip is not enough: it calls a killed agent alive for some seconds.
 // The answers show:
 //
-//   - conflicts for which this node stops (package conflict);
+//   - conflicts for which this node stops (conflict.go);
 //   - other clusters with the same secret, as when the old servers come back after a recovery;
 //   - the leader's report about all members (faults.go), or that the leader's port does not answer;
 //   - whether this node is behind (progress.go), or locked out (refusal.go).
@@ -137,10 +133,10 @@ func (s *survey) findConflict(answers map[string]peerStatus) error {
 	unlisted := false
 	for id, a := range answers {
 		other := claimOf(id, s.peers.address(id), a)
-		if reason := own.Check(other); reason != nil {
+		if reason := own.check(other); reason != nil {
 			return reason
 		}
-		unlisted = unlisted || own.IsUnlistedBy(other)
+		unlisted = unlisted || own.isUnlistedBy(other)
 	}
 	s.unlisted.Store(unlisted)
 	return nil
@@ -157,54 +153,54 @@ func (s *survey) checkClone() error {
 	if err != nil || a.Statement.Run == s.lookups.statement().Run { // A previous address of this host may lead to this very node.
 		return nil
 	}
-	reason := s.ownClaim().Check(claimOf(s.id, *address, a))
+	reason := s.ownClaim().check(claimOf(s.id, *address, a))
 	if reason == nil { // The other agent has to stop, and may not know of this one.
 		s.peers.ask(s.ctx, s.id, *address, askAddress, []byte(s.peers.port.Address()), nil)
 	}
 	return reason
 }
 
-func (s *survey) ownClaim() conflict.OwnClaim {
-	return conflict.OwnClaim{
-		Claim: conflict.Claim{
-			ID:        s.id,
-			Cluster:   s.raft.disk.ClusterID(),
-			Started:   s.openedAt.Round(0), // The other agent gets no monotonic reading either.
-			Uptime:    s.uptime(),
-			IsServer:  s.raft.formed(),
-			HasLeader: s.raft.leaderID() != "",
-			Servers:   s.raft.serverIDs(),
+func (s *survey) ownClaim() ownClaim {
+	return ownClaim{
+		claim: claim{
+			id:        s.id,
+			cluster:   s.raft.disk.ClusterID(),
+			started:   s.openedAt.Round(0), // The other agent gets no monotonic reading either.
+			uptime:    s.uptime(),
+			isServer:  s.raft.formed(),
+			hasLeader: s.raft.leaderID() != "",
+			servers:   s.raft.serverIDs(),
 		},
-		Leaving:    s.leaving.Load(),
-		NeverReady: s.lookups.tables() == freshness.Incomplete,
+		leaving:    s.leaving.Load(),
+		neverReady: s.lookups.tables() == freshness.Incomplete,
 	}
 }
 
-func claimOf(id, address string, status peerStatus) conflict.Claim {
-	return conflict.Claim{
-		ID:        id,
-		Cluster:   status.Cluster,
-		Address:   address,
-		Started:   status.Started,
-		Uptime:    status.Uptime,
-		IsServer:  status.Formed,
-		HasLeader: status.Led,
-		IsLeader:  len(status.Servers) > 0,
-		Servers:   status.Servers,
+func claimOf(id, address string, status peerStatus) claim {
+	return claim{
+		id:        id,
+		cluster:   status.Cluster,
+		address:   address,
+		started:   status.Started,
+		uptime:    status.Uptime,
+		isServer:  status.Formed,
+		hasLeader: status.Led,
+		isLeader:  len(status.Servers) > 0,
+		servers:   status.Servers,
 	}
 }
 
 func (s *survey) stopNode(reason error) {
 	switch {
-	case errors.Is(reason, conflict.ErrAdmissionLost):
-		s.rejoin(conflict.ErrAdmissionLost)
+	case errors.Is(reason, errAdmissionLost):
+		s.rejoin(errAdmissionLost)
 		return
-	case errors.Is(reason, conflict.ErrRemoved) && s.cfg.Rejoin:
-		s.rejoin(conflict.ErrRemoved)
+	case errors.Is(reason, errRemoved) && s.cfg.Rejoin:
+		s.rejoin(errRemoved)
 		return
-	case errors.Is(reason, conflict.ErrRemoved):
+	case errors.Is(reason, errRemoved):
 		s.raft.disk.MarkLeft()
-	case errors.Is(reason, conflict.ErrSameName):
+	case errors.Is(reason, errSameName):
 		s.peers.members.Leave() // If this fails, the others notice the stop a few seconds later.
 	}
 	s.fail(dict.WithKind(ErrRefused, reason))

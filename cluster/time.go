@@ -16,14 +16,12 @@ import (
 	"errors"
 	"fmt"
 	"time"
-
-	"postraft/cluster/internal/clock"
 )
 
 // A runEpoch is the message in which the leader gives a node its epoch. It is part of each status request.
 type runEpoch struct {
-	Run   uint64      // identifies the run of the receiver; see freshness.Statement
-	Epoch clock.Epoch // the agreed time at which that run began; zero if the leader does not know it yet
+	Run   uint64     // identifies the run of the receiver; see freshness.Statement
+	Epoch clockEpoch // the agreed time at which that run began; zero if the leader does not know it yet
 }
 
 // setEpoch stores an epoch from the leader. It ignores one for an earlier run, whose uptime counted from another moment.
@@ -44,11 +42,11 @@ func (n *Node) Now() time.Time {
 
 // agreedNow returns the time on which the voters agree, or zero if no leader has sent the epoch.
 func (n *Node) agreedNow() time.Time {
-	epoch := clock.Epoch(n.epoch.Load())
+	epoch := clockEpoch(n.epoch.Load())
 	if epoch == 0 {
 		return time.Time{}
 	}
-	return epoch.At(n.uptime())
+	return epoch.at(n.uptime())
 }
 
 // WaitForTime returns once Now is the agreed time, which takes a moment after a start.

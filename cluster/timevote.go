@@ -6,7 +6,7 @@ package cluster
 //  2. It takes the median of the voters' wall clocks (updateAgreedTime).
 //  3. Its next request gives the server the result, converted to the server's uptime (notice.setTime).
 //
-// Invariant: the leader keeps every clock as a clock.Epoch on its own uptime, that is, as what the clock showed when the leader's run
+// Invariant: the leader keeps every clock as a clockEpoch on its own uptime, that is, as what the clock showed when the leader's run
 // began. That makes answers comparable although they arrive at different moments. A zero epoch means "unknown".
 
 import (
@@ -14,15 +14,14 @@ import (
 	"slices"
 	"time"
 
-	"postraft/cluster/internal/clock"
 	"postraft/cluster/internal/consensus"
 )
 
 // A clockReading is what one answer of a server says about its three clocks. It is zero if there is no usable answer.
 type clockReading struct {
 	run         uint64        // identifies the run of the server that has answered
-	wall        clock.Epoch   // the server's wall clock, which is its vote
-	agreed      clock.Epoch   // the agreed time that the server has from this or an earlier leader
+	wall        clockEpoch    // the server's wall clock, which is its vote
+	agreed      clockEpoch    // the agreed time that the server has from this or an earlier leader
 	uptimeAhead time.Duration // the server's uptime minus the leader's
 }
 
@@ -44,16 +43,16 @@ func (l *leader) readClocks(reply answer[peerStatus], askedAt time.Duration) clo
 		uptimeAhead: status.Statement.Clock - answeredAt,
 	}
 	if !status.Now.IsZero() {
-		reading.wall = clock.EpochOf(status.Now, answeredAt)
+		reading.wall = epochOf(status.Now, answeredAt)
 	}
 	if !status.Agreed.IsZero() {
-		reading.agreed = clock.EpochOf(status.Agreed, answeredAt)
+		reading.agreed = epochOf(status.Agreed, answeredAt)
 	}
 	return reading
 }
 
 // updateAgreedTime counts the latest votes, and stores and returns the result. No other function changes the leader's agreed time.
-func (l *leader) updateAgreedTime() clock.Epoch {
+func (l *leader) updateAgreedTime() clockEpoch {
 	voters := l.healthOfVoters()
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -62,7 +61,7 @@ func (l *leader) updateAgreedTime() clock.Epoch {
 }
 
 // peekAgreedTime returns what updateAgreedTime would, without storing it.
-func (l *leader) peekAgreedTime() clock.Epoch {
+func (l *leader) peekAgreedTime() clockEpoch {
 	voters := l.healthOfVoters()
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -78,8 +77,8 @@ func (l *leader) healthOfVoters() []serverHealth {
 }
 
 // voteOnTime returns the agreed time, or zero if it is too early to tell. The previous result stands in for voters that are down.
-func voteOnTime(voters []serverHealth, previous clock.Epoch) clock.Epoch {
-	var votes, remembered []clock.Epoch
+func voteOnTime(voters []serverHealth, previous clockEpoch) clockEpoch {
+	var votes, remembered []clockEpoch
 	for _, voter := range voters {
 		votes = append(votes, voter.clocks.wall)
 		remembered = append(remembered, voter.clocks.agreed)
@@ -89,9 +88,9 @@ func voteOnTime(voters []serverHealth, previous clock.Epoch) clock.Epoch {
 			return 0
 		}
 		// This leader lost the previous result when it restarted, but the voters that kept running still have it.
-		previous = clock.Agree(remembered, 0)
+		previous = agreedEpoch(remembered, 0)
 	}
-	return clock.Agree(votes, previous)
+	return agreedEpoch(votes, previous)
 }
 
 // canHoldFirstVote reports whether a leader without a previous result has enough answers. A wrong clock must not win by answering first.
@@ -103,28 +102,28 @@ func canHoldFirstVote(voters []serverHealth) bool {
 }
 
 // setTime puts the agreed time, if it is known, into the status request for a server.
-func (n *notice) setTime(agreed clock.Epoch, leaderUptime time.Duration, server clockReading) {
+func (n *notice) setTime(agreed clockEpoch, leaderUptime time.Duration, server clockReading) {
 	if agreed == 0 {
 		return
 	}
-	n.Now = agreed.At(leaderUptime)
+	n.Now = agreed.at(leaderUptime)
 	if server.run == 0 {
 		return // Without an answer, the server's uptime is unknown.
 	}
 	// If the leader's run began at 12:00 and the server has been up ten minutes longer, the server's run began at 11:50.
 	n.Time = runEpoch{
 		Run:   server.run,
-		Epoch: agreed - clock.Epoch(server.uptimeAhead),
+		Epoch: agreed - clockEpoch(server.uptimeAhead),
 	}
 }
 
 // describeClockFault returns a warning if the wall clock of a server is known to be wrong, and otherwise "".
-func describeClockFault(id string, wall, agreed clock.Epoch) string {
+func describeClockFault(id string, wall, agreed clockEpoch) string {
 	if wall == 0 || agreed == 0 {
 		return ""
 	}
-	ahead := wall.AheadOf(agreed)
-	if ahead.Abs() <= clock.Tolerance {
+	ahead := wall.aheadOf(agreed)
+	if ahead.Abs() <= clockTolerance {
 		return ""
 	}
 	direction := "ahead of"

@@ -13,11 +13,10 @@
 //
 // # Internal packages
 //
-// This package has the commands, the sessions and the stages. The rest is below internal, and aliases.go exports what other packages
-// need of it. Each package imports only later ones of this list:
+// This package has the commands, the sessions, the stages, and the reader of snapshots in format 0. The rest is below internal, and
+// aliases.go exports what other packages need of it. Each package imports only later ones of this list:
 //
 //	history     records of recent changes, their eviction and their encoding
-//	format0     the reader of snapshots in format 0
 //	snapshot    the frames and the tables of a snapshot
 //	state       all tables as of one log entry, and lookups
 //	table       one version of a table, with its metadata, rules and editors

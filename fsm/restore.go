@@ -6,7 +6,6 @@ import (
 	"io"
 	"slices"
 
-	"postraft/fsm/internal/format0"
 	"postraft/fsm/internal/history"
 	"postraft/fsm/internal/snapshot"
 	"postraft/fsm/internal/state"
@@ -87,8 +86,8 @@ func readSnapshot(r io.Reader, wantHistory func(index uint64) bool) (*Snapshot, 
 		return nil, err
 	}
 	s := &Snapshot{sessions: map[ID]session{}, stages: map[ID]*stage{}}
-	if format0.Detect(in) {
-		s.SnapshotHeader, s.State, err = format0.Read(in)
+	if isFormat0(in) {
+		s.SnapshotHeader, s.State, err = readFormat0(in)
 		if err != nil {
 			return nil, err
 		}

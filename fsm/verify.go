@@ -8,7 +8,6 @@ package fsm
 import (
 	"io"
 
-	"postraft/fsm/internal/format0"
 	"postraft/fsm/internal/snapshot"
 )
 
@@ -18,9 +17,9 @@ func VerifySnapshot(r io.Reader) error {
 	if err != nil {
 		return err
 	}
-	if format0.Detect(in) {
+	if isFormat0(in) {
 		// The reader of this format cannot skip entries.
-		_, _, err := format0.Read(in)
+		_, _, err := readFormat0(in)
 		return err
 	}
 

@@ -8,7 +8,6 @@ import (
 
 	"postraft/dict/tablefile"
 	"postraft/ops/api"
-	"postraft/ops/console/upload"
 	"postraft/ops/console/wording"
 	"postraft/ops/service"
 	"postraft/ops/tables"
@@ -127,7 +126,7 @@ func formatOf(r *request, page *importPage) tablefile.Format {
 		return tablefile.CSV
 	case chosen == tablefile.Text || chosen == tablefile.CSV:
 		return chosen
-	case upload.IsCSV(page.Text):
+	case isCSV(page.Text):
 		return tablefile.CSV
 	default:
 		return tablefile.Text

@@ -11,7 +11,6 @@ import (
 	"postraft/dict"
 	"postraft/dict/tablefile"
 	"postraft/fsm"
-	"postraft/ops/console/upload"
 	"postraft/ops/console/wording"
 	"postraft/ops/helpdesk/people"
 	"postraft/ops/service"
@@ -116,8 +115,8 @@ func (p *importPage) warnOfText(text service.Text) {
 		Title:   "These lines start with a blank, so they are joined to the entry above",
 		Confirm: "They continue the entry above",
 	}
-	for _, line := range upload.JoinedLines(p.Text) {
-		joined.add(fmt.Sprintf("Line %d: %s", line.Number, shorten(line.Text)))
+	for _, line := range joinedLines(p.Text) {
+		joined.add(fmt.Sprintf("Line %d: %s", line.number, shorten(line.text)))
 	}
 	p.warnIfAny(joined)
 }

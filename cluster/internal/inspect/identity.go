@@ -14,7 +14,6 @@ import (
 	"github.com/hashicorp/raft"
 
 	"postraft/cluster/internal/diskread"
-	"postraft/cluster/internal/votefile"
 	"postraft/cluster/store"
 	"postraft/cluster/trust"
 )
@@ -44,7 +43,7 @@ func readVotes(dir store.Dir, logTerm uint64) (voteFindings, error) {
 	if err != nil {
 		return voteFindings{}, err
 	}
-	term, err := votefile.Verify(content)
+	term, err := verifyVoteFile(content)
 	if err != nil {
 		return damaged(err.Error()), nil
 	}

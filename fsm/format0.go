@@ -1,8 +1,9 @@
-// Package format0 reads snapshots in format 0. They have the magic, the version byte and the blocks of
+package fsm
+
+// This file reads snapshots in format 0. They have the magic, the version byte and the blocks of
 // format 1, which package snapshot describes. But each frame has a kind, and no head lists the content:
 //
 //	length uint32 (of the payload)  kind byte  payload  CRC-32C uint32 (of length, kind and payload)
-package format0
 
 import (
 	"bytes"
@@ -16,27 +17,27 @@ import (
 	"postraft/fsm/packed"
 )
 
-// The kinds of frames, in the order in which they come. Each payload but that of a block is JSON.
+// The kinds of frames in format 0, in the order in which they come. Each payload but that of a block is JSON.
 const (
-	kindHeader   = 'H'
-	kindTable    = 'T' // the blocks of the entries follow
-	kindBlock    = 'B'
-	kindSettings = 'C' // of the table before; in raft's own snapshots the blocks of its keys by write number follow
-	kindEnd      = 'E' // in raft's own snapshots, sessions and unfinished imports come before this frame
+	format0Header   = 'H'
+	format0Table    = 'T' // the blocks of the entries follow
+	format0Block    = 'B'
+	format0Settings = 'C' // of the table before; in raft's own snapshots the blocks of its keys by write number follow
+	format0End      = 'E' // in raft's own snapshots, sessions and unfinished imports come before this frame
 )
 
-// Detect reports whether a snapshot, of which no frame has been read yet, has format 0.
-func Detect(in *snapshot.Reader) bool { return in.NextKind() == kindHeader }
+// isFormat0 reports whether a snapshot, of which no frame has been read yet, has format 0.
+func isFormat0(in *snapshot.Reader) bool { return in.NextKind() == format0Header }
 
-// Read reads all frames. It leaves out sessions and unfinished imports, which no restore uses.
-func Read(in *snapshot.Reader) (snapshot.Header, *state.State, error) {
-	r := &reader{Reader: in}
+// readFormat0 reads all frames. It leaves out sessions and unfinished imports, which no restore uses.
+func readFormat0(in *snapshot.Reader) (snapshot.Header, *state.State, error) {
+	r := &format0Reader{Reader: in}
 	var header snapshot.Header
 	if err := r.decode(&header); err != nil {
 		return snapshot.Header{}, nil, err
 	}
 	tables := map[string]*table.Table{}
-	for r.NextKind() == kindTable {
+	for r.NextKind() == format0Table {
 		name, t, err := r.table()
 		if err != nil {
 			return snapshot.Header{}, nil, err
@@ -49,20 +50,20 @@ func Read(in *snapshot.Reader) (snapshot.Header, *state.State, error) {
 	return header, state.New(header.Index, header.Term, tables), nil
 }
 
-// A reader counts the frames, because only the last frame reveals that one is missing.
-type reader struct {
+// A format0Reader counts the frames, because only the last frame reveals that one is missing.
+type format0Reader struct {
 	*snapshot.Reader
 	frames int // read so far
 }
 
 // frame returns the payload of the next frame. It is valid until the next call.
-func (r *reader) frame() ([]byte, error) {
+func (r *format0Reader) frame() ([]byte, error) {
 	r.frames++
 	return r.FrameWithKind()
 }
 
 // decode reads a frame of JSON.
-func (r *reader) decode(into any) error {
+func (r *format0Reader) decode(into any) error {
 	payload, err := r.frame()
 	if err != nil {
 		return err
@@ -74,12 +75,12 @@ func (r *reader) decode(into any) error {
 }
 
 // section reads a frame of JSON into head, and returns the entries of the blocks after that frame.
-func (r *reader) section(head any) (*packed.Table, error) {
+func (r *format0Reader) section(head any) (*packed.Table, error) {
 	if err := r.decode(head); err != nil {
 		return nil, err
 	}
 	var entries packed.Assembler
-	for r.NextKind() == kindBlock || r.NextKind() == 0 { // For 0, frame says what is wrong.
+	for r.NextKind() == format0Block || r.NextKind() == 0 { // For 0, frame says what is wrong.
 		block, err := r.frame()
 		if err != nil {
 			return nil, err
@@ -92,20 +93,20 @@ func (r *reader) section(head any) (*packed.Table, error) {
 }
 
 // table reads a table with its settings and the order of its entries.
-func (r *reader) table() (name string, t *table.Table, err error) {
+func (r *format0Reader) table() (name string, t *table.Table, err error) {
 	var head struct {
 		Name, Type string
 		Version    uint64
 		Digest     []byte
 
-		// These fields are in the frame of kindSettings.
+		// These fields are in the frame of format0Settings.
 		dict.Settings
 		writeorder.Counters
 		Ordered bool
 	}
 	byNumber := &packed.Table{}
 	entries, err := r.section(&head)
-	if err == nil && r.NextKind() == kindSettings {
+	if err == nil && r.NextKind() == format0Settings {
 		byNumber, err = r.section(&head)
 	}
 	if err != nil {
@@ -133,8 +134,8 @@ func (r *reader) table() (name string, t *table.Table, err error) {
 }
 
 // end skips to the last frame, and compares its counts with what has been read.
-func (r *reader) end(tables int) error {
-	for r.NextKind() != kindEnd {
+func (r *format0Reader) end(tables int) error {
+	for r.NextKind() != format0End {
 		if _, err := r.frame(); err != nil {
 			return err
 		}

@@ -1,10 +1,8 @@
-package upload_test
+package console
 
 import (
 	"slices"
 	"testing"
-
-	"postraft/ops/console/upload"
 )
 
 func TestIsCSV(t *testing.T) {
@@ -19,8 +17,8 @@ func TestIsCSV(t *testing.T) {
 		"key,value\na@x,b@x\n":                 true,
 		"Alias;Target\r\na@x;\"b@x, c@x\"\r\n": true,
 	} {
-		if got := upload.IsCSV(text); got != want {
-			t.Errorf("IsCSV(%q) = %t, want %t", text, got, want)
+		if got := isCSV(text); got != want {
+			t.Errorf("isCSV(%q) = %t, want %t", text, got, want)
 		}
 	}
 }
@@ -37,11 +35,11 @@ func TestJoinedLines(t *testing.T) {
 		"a@x b@x,\n c@x, d@x\ne@x f@x\n\n": nil,
 	} {
 		var got []int
-		for _, line := range upload.JoinedLines(text) {
-			got = append(got, line.Number)
+		for _, line := range joinedLines(text) {
+			got = append(got, line.number)
 		}
 		if !slices.Equal(got, want) {
-			t.Errorf("JoinedLines(%q) has the lines %v, want %v", text, got, want)
+			t.Errorf("joinedLines(%q) has the lines %v, want %v", text, got, want)
 		}
 	}
 }

@@ -1,4 +1,4 @@
-package votefile
+package inspect
 
 // This file decodes the pages of a bbolt database (format version 2), with a bounds check for every offset. The structures are those
 // of go.etcd.io/bbolt/internal/common, and are stored in the byte order of the host.
@@ -26,7 +26,8 @@ const (
 	freelistPage = 0x10
 )
 
-type meta struct {
+// A boltMeta is the content of a meta page.
+type boltMeta struct {
 	Magic     uint32
 	Version   uint32
 	PageSize  uint32
@@ -61,30 +62,30 @@ const (
 // firstDataPage is the ID of the page after the two meta pages.
 const firstDataPage = 2
 
-var errTruncated = errors.New("it is truncated")
+var errBoltTruncated = errors.New("it is truncated")
 
-// A leaf maps the keys of a leaf page to their values.
-type leaf map[string][]byte
+// A boltLeaf maps the keys of a leaf page to their values.
+type boltLeaf map[string][]byte
 
 // readBuckets returns the content of a database, by bucket name.
-func readBuckets(file []byte) (map[string]leaf, error) {
+func readBuckets(file []byte) (map[string]boltLeaf, error) {
 	m, err := readNewestMeta(file)
 	if err != nil {
 		return nil, err
 	}
 	pageSize := uint64(m.PageSize)
 	if uint64(len(file)) < m.PageCount*pageSize {
-		return nil, errTruncated
+		return nil, errBoltTruncated
 	}
-	if err := checkFreelist(slice(file, m.Freelist*pageSize, pageSize), m); err != nil {
+	if err := checkFreelist(sliceWithin(file, m.Freelist*pageSize, pageSize), m); err != nil {
 		return nil, err
 	}
-	root, err := readLeaf(slice(file, m.Root.Page*pageSize, pageSize), m.Root.Page, bucketElement)
+	root, err := readLeaf(sliceWithin(file, m.Root.Page*pageSize, pageSize), m.Root.Page, bucketElement)
 	if err != nil {
 		return nil, err
 	}
 
-	buckets := map[string]leaf{}
+	buckets := map[string]boltLeaf{}
 	for name, value := range root {
 		var header bucketHeader
 		n, err := binary.Decode(value, binary.NativeEndian, &header)
@@ -101,15 +102,15 @@ func readBuckets(file []byte) (map[string]leaf, error) {
 
 // readNewestMeta requires both meta pages to be valid. bbolt would fall back to the older one, and so forget a vote. A crash cannot
 // leave a meta page invalid, because its content fits into one disk sector.
-func readNewestMeta(file []byte) (meta, error) {
+func readNewestMeta(file []byte) (boltMeta, error) {
 	first, err := readMeta(file, 0)
 	if err != nil {
-		return meta{}, err
+		return boltMeta{}, err
 	}
 	pageSize := uint64(first.PageSize)
-	second, err := readMeta(slice(file, pageSize, pageSize), 1)
+	second, err := readMeta(sliceWithin(file, pageSize, pageSize), 1)
 	if err != nil {
-		return meta{}, err
+		return boltMeta{}, err
 	}
 	if second.TxID > first.TxID {
 		return second, nil
@@ -117,27 +118,27 @@ func readNewestMeta(file []byte) (meta, error) {
 	return first, nil
 }
 
-func readMeta(page []byte, id uint64) (meta, error) {
-	_, body, err := readHeader(page, id, metaPage)
+func readMeta(page []byte, id uint64) (boltMeta, error) {
+	_, body, err := readPageHeader(page, id, metaPage)
 	if err != nil {
-		return meta{}, err
+		return boltMeta{}, err
 	}
-	var m meta
+	var m boltMeta
 	n, err := binary.Decode(body, binary.NativeEndian, &m)
 	if err != nil {
-		return meta{}, errTruncated
+		return boltMeta{}, errBoltTruncated
 	}
 	sum := fnv.New64a()
 	sum.Write(body[:n-binary.Size(m.Checksum)])
 	if sum.Sum64() != m.Checksum {
-		return meta{}, fmt.Errorf("page %d has a wrong checksum", id)
+		return boltMeta{}, fmt.Errorf("page %d has a wrong checksum", id)
 	}
 	return m, nil
 }
 
 // checkFreelist verifies that no free page is in use, or outside the file. bbolt would write the next vote to such a page.
-func checkFreelist(page []byte, m meta) error {
-	header, body, err := readHeader(page, m.Freelist, freelistPage)
+func checkFreelist(page []byte, m boltMeta) error {
+	header, body, err := readPageHeader(page, m.Freelist, freelistPage)
 	if err != nil {
 		return err
 	}
@@ -156,12 +157,12 @@ func checkFreelist(page []byte, m meta) error {
 }
 
 // readLeaf decodes a leaf page whose elements must all be of one kind.
-func readLeaf(page []byte, id uint64, elementKind uint32) (leaf, error) {
-	header, body, err := readHeader(page, id, leafPage)
+func readLeaf(page []byte, id uint64, elementKind uint32) (boltLeaf, error) {
+	header, body, err := readPageHeader(page, id, leafPage)
 	if err != nil {
 		return nil, err
 	}
-	values := leaf{}
+	values := boltLeaf{}
 	previousKey := ""
 	for range header.Count {
 		var element leafElement
@@ -169,7 +170,7 @@ func readLeaf(page []byte, id uint64, elementKind uint32) (leaf, error) {
 		if err != nil || element.Kind != elementKind {
 			return nil, errors.New("a leaf page has an invalid element")
 		}
-		pair := slice(body, uint64(element.KeyOffset), uint64(element.KeySize)+uint64(element.ValueSize))
+		pair := sliceWithin(body, uint64(element.KeyOffset), uint64(element.KeySize)+uint64(element.ValueSize))
 		if pair == nil {
 			return nil, errors.New("a value lies outside its page")
 		}
@@ -184,12 +185,12 @@ func readLeaf(page []byte, id uint64, elementKind uint32) (leaf, error) {
 	return values, nil
 }
 
-// readHeader checks that a page has the expected ID and kind. It returns the header and the rest of the page.
-func readHeader(page []byte, id uint64, kind uint16) (pageHeader, []byte, error) {
+// readPageHeader checks that a page has the expected ID and kind. It returns the header and the rest of the page.
+func readPageHeader(page []byte, id uint64, kind uint16) (pageHeader, []byte, error) {
 	var header pageHeader
 	n, err := binary.Decode(page, binary.NativeEndian, &header)
 	if err != nil {
-		return pageHeader{}, nil, errTruncated
+		return pageHeader{}, nil, errBoltTruncated
 	}
 	if header.ID != id || header.Kind != kind || header.Overflow != 0 {
 		return pageHeader{}, nil, errors.New("a page has an invalid header")
@@ -197,8 +198,8 @@ func readHeader(page []byte, id uint64, kind uint16) (pageHeader, []byte, error)
 	return header, page[n:], nil
 }
 
-// slice returns size bytes of b from offset on, or nil if b is too short.
-func slice(b []byte, offset, size uint64) []byte {
+// sliceWithin returns size bytes of b from offset on, or nil if b is too short.
+func sliceWithin(b []byte, offset, size uint64) []byte {
 	if offset > uint64(len(b)) || size > uint64(len(b))-offset {
 		return nil
 	}

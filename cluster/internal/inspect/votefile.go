@@ -1,7 +1,9 @@
-// Package votefile verifies stable.db, the bbolt database in which Raft stores its current term and its last vote.
+package inspect
+
+// This file verifies stable.db, the bbolt database in which Raft stores its current term and its last vote.
 //
 // bbolt maps a database into memory and trusts the offsets in it, so a truncated or corrupt file ends the process with SIGBUS or a
-// panic, sometimes only at the next write. This package checks the file with ordinary reads before bbolt sees it. That is simple
+// panic, sometimes only at the next write. verifyVoteFile checks it with ordinary reads before bbolt sees it. That is simple
 // because the database is tiny, and always has the same shape:
 //
 //	pages 0, 1     meta pages; the one with the higher transaction ID locates the next two
@@ -10,7 +12,6 @@
 //
 // The bucket "conf" has at most three keys, and "logs" is empty. bbolt has no checksum for values, so the caller should also compare
 // the term with that of the log.
-package votefile
 
 import (
 	"encoding/binary"
@@ -31,9 +32,9 @@ const (
 // termSize is the size of an encoded term, in bytes.
 const termSize = 8
 
-// Verify checks the content of the file, and returns the current term, which is 0 if none is stored. Any error means that the file is
-// damaged.
-func Verify(file []byte) (currentTerm uint64, err error) {
+// verifyVoteFile checks the content of the file, and returns the current term, which is 0 if none is stored. Any error means that the
+// file is damaged.
+func verifyVoteFile(file []byte) (currentTerm uint64, err error) {
 	buckets, err := readBuckets(file)
 	if err != nil {
 		return 0, err

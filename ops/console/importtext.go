@@ -1,5 +1,6 @@
-// Package upload works out what a person has pasted into the import form: lines as Postfix reads them, or rows of a spreadsheet.
-package upload
+package console
+
+// This file works out what a person has pasted into the import form: lines as Postfix reads them, or rows of a spreadsheet.
 
 import (
 	"errors"
@@ -11,12 +12,12 @@ import (
 	"postraft/dict/tablefile"
 )
 
-// sampleBytes is how much of a text decides its format.
-const sampleBytes = 64 << 10
+// formatSampleBytes is how much of a text decides its format.
+const formatSampleBytes = 64 << 10
 
-// IsCSV reports whether a text for a hash table is CSV, or has been copied from a spreadsheet.
-func IsCSV(text string) bool {
-	sample := text[:min(len(text), sampleBytes)]
+// isCSV reports whether a text for a hash table is CSV, or has been copied from a spreadsheet.
+func isCSV(text string) bool {
+	sample := text[:min(len(text), formatSampleBytes)]
 	if len(sample) < len(text) {
 		sample = sample[:strings.LastIndexByte(sample, '\n')+1]
 	}
@@ -51,16 +52,16 @@ func hasSpreadsheetCells(text string) bool {
 	return csvtable.Inspect([]byte(text), csvtable.Options{Separator: '\t'}).Header != nil
 }
 
-// A JoinedLine is a line of source text that Postfix appends to the previous entry, because it starts with white space.
-type JoinedLine struct {
-	Number int
-	Text   string
+// A joinedLine is a line of source text that Postfix appends to the previous entry, because it starts with white space.
+type joinedLine struct {
+	number int
+	text   string
 }
 
-// JoinedLines returns the continuation lines that were probably meant as entries of their own. The continuation of a list of
+// joinedLines returns the continuation lines that were probably meant as entries of their own. The continuation of a list of
 // recipients has a comma next to the line break or after its first word, and is left out.
-func JoinedLines(text string) []JoinedLine {
-	var joined []JoinedLine
+func joinedLines(text string) []joinedLine {
+	var joined []joinedLine
 	previous := ""
 	number := 0
 	for line := range strings.Lines(text) {
@@ -70,7 +71,7 @@ func JoinedLines(text string) []JoinedLine {
 			continue
 		}
 		if dict.IsBlank(line[0]) && previous != "" && !continuesList(previous, content) {
-			joined = append(joined, JoinedLine{Number: number, Text: content})
+			joined = append(joined, joinedLine{number: number, text: content})
 		}
 		previous = content
 	}

@@ -1,4 +1,4 @@
-package votefile_test
+package inspect
 
 import (
 	"bytes"
@@ -10,12 +10,11 @@ import (
 
 	boltdb "github.com/hashicorp/raft-boltdb/v2"
 
-	"postraft/cluster/internal/votefile"
 	"postraft/dict/base/testkit"
 )
 
-// vote opens a file with the real library, and stores a vote as Raft does. It returns the new content of the file.
-func vote(t *testing.T, path string, term uint64, candidate string) []byte {
+// storeVote opens a file with the real library, and stores a vote as Raft does. It returns the new content of the file.
+func storeVote(t *testing.T, path string, term uint64, candidate string) []byte {
 	t.Helper()
 	db, err := boltdb.New(boltdb.Options{Path: path, NoSync: true})
 	if err != nil {
@@ -37,26 +36,26 @@ func vote(t *testing.T, path string, term uint64, candidate string) []byte {
 	return content
 }
 
-// TestVerify_Intact ensures that the files of the library are accepted, up to the longest possible address of a candidate.
-func TestVerify_Intact(t *testing.T) {
+// TestVerifyVoteFile_Intact ensures that the files of the library are accepted, up to the longest possible address of a candidate.
+func TestVerifyVoteFile_Intact(t *testing.T) {
 	path := filepath.Join(testkit.MemoryDir(t), "stable.db")
 	for term := uint64(1); term <= 50; term++ {
-		got, err := votefile.Verify(vote(t, path, term, strings.Repeat("x", 10*int(term))))
+		got, err := verifyVoteFile(storeVote(t, path, term, strings.Repeat("x", 10*int(term))))
 		if got != term || err != nil {
 			t.Fatalf("got term %d and %v, want %d", got, err, term)
 		}
 	}
 }
 
-// TestVerify_Damaged ensures that the library can still use every file that is accepted after a flipped bit or a truncation, and that
-// the term in such a file is never too low.
-func TestVerify_Damaged(t *testing.T) {
+// TestVerifyVoteFile_Damaged ensures that the library can still use every file that is accepted after a flipped bit or a truncation,
+// and that the term in such a file is never too low.
+func TestVerifyVoteFile_Damaged(t *testing.T) {
 	const term = 7
 	path := filepath.Join(testkit.MemoryDir(t), "stable.db")
-	intact := vote(t, path, term, "mx1")
+	intact := storeVote(t, path, term, "mx1")
 
 	check := func(damaged []byte) {
-		got, err := votefile.Verify(damaged)
+		got, err := verifyVoteFile(damaged)
 		if err != nil {
 			return
 		}
@@ -66,7 +65,7 @@ func TestVerify_Damaged(t *testing.T) {
 		if err := os.WriteFile(path, damaged, 0o600); err != nil {
 			t.Fatal(err)
 		}
-		if got, err := votefile.Verify(vote(t, path, term+1, "mx2")); got != term+1 || err != nil {
+		if got, err := verifyVoteFile(storeVote(t, path, term+1, "mx2")); got != term+1 || err != nil {
 			t.Fatalf("after the next vote: term %d, %v", got, err)
 		}
 	}

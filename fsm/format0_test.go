@@ -1,4 +1,4 @@
-package format0
+package fsm
 
 import (
 	"bytes"
@@ -11,26 +11,26 @@ import (
 	"postraft/fsm/internal/table"
 )
 
-func read(file []byte) (*state.State, error) {
+func readFormat0File(file []byte) (*state.State, error) {
 	in, err := snapshot.NewReader(bytes.NewReader(file))
 	if err != nil {
 		return nil, err
 	}
-	if !Detect(in) {
+	if !isFormat0(in) {
 		return nil, in.Invalid("another format")
 	}
-	_, s, err := Read(in)
+	_, s, err := readFormat0(in)
 	return s, err
 }
 
-// TestRead ensures that a raft snapshot of commit 77ef1c0 keeps the order of its cache, and that any damage is found.
-func TestRead(t *testing.T) {
+// TestReadFormat0 ensures that a raft snapshot of commit 77ef1c0 keeps the order of its cache, and that any damage is found.
+func TestReadFormat0(t *testing.T) {
 	t.Parallel()
-	file, err := os.ReadFile("../../testdata/format0.snapshot")
+	file, err := os.ReadFile("testdata/format0.snapshot")
 	if err != nil {
 		t.Fatal(err)
 	}
-	s, err := read(file)
+	s, err := readFormat0File(file)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -42,7 +42,7 @@ func TestRead(t *testing.T) {
 		flipped := bytes.Clone(file)
 		flipped[i] ^= 0x10
 		for _, damaged := range [][]byte{flipped, file[:i], append(bytes.Clone(file), file[i])} {
-			if _, err := read(damaged); !errors.Is(err, snapshot.ErrInvalid) {
+			if _, err := readFormat0File(damaged); !errors.Is(err, snapshot.ErrInvalid) {
 				t.Fatalf("damage at byte %d: %v", i, err)
 			}
 		}
