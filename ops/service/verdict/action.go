@@ -16,7 +16,7 @@ import (
 // action returns the advice for a group of a status. It is never empty.
 func (g *group) action(status api.Status) string {
 	main := g.warnings[0]
-	fault, hasFault := g.fault()
+	fault, hasFault := g.firstOfKind(api.WarnFault)
 	switch {
 	case g.origin.Kind == api.OriginDisk:
 		return fmt.Sprintf("free some space on %s, or repair its disk if that is not full; the agent then recovers automatically",
@@ -30,8 +30,8 @@ func (g *group) action(status api.Status) string {
 			"to see whom this node cannot reach, read the agent's log: journalctl -u postraft", port)
 	case main.Kind == api.WarnTask && main.Setting == "config":
 		return "correct the settings; then run: systemctl reload postraft"
-	case main.Kind == api.WarnDisconnected && g.has(isLostMigration) && main.Advice != "":
-		migration := g.warnings[slices.IndexFunc(g.warnings, isLostMigration)]
+	case main.Kind == api.WarnDisconnected && g.has(isBrokenMigration) && main.Advice != "":
+		migration := g.warnings[slices.IndexFunc(g.warnings, isBrokenMigration)]
 		return migration.Advice + "; or, " + main.Advice
 	case main.Action() != "":
 		return main.Action()

@@ -1,186 +1,109 @@
 package verdict
 
-// This file decides which warnings have the same cause. The component that reports a warning sets its Origin if it knows one. The rules
-// here add what no single component knows, such as that a table is stale because its source fails.
+// This file groups the warnings of a node by root cause, so that an operator sees one problem and not each of its symptoms.
+//
+// Suppose that a MySQL server is down. Three warnings then form one group:
+//
+//	warning                            what happens to it
+//	cannot import the table aliases    it starts a group, whose origin is the MySQL server
+//	cannot import the table domains    it joins the group, because it has the same origin (origin.go)
+//	the table aliases is stale         it joins the group, because it is a symptom of the first warning (symptom.go)
+//
+// The warnings are grouped in one pass, so a cause must come before its symptoms.
 
 import (
 	"slices"
-	"time"
 
 	"postraft/ops/api"
 )
 
-// A group is the warnings with one origin, in the order of the status. It has at least one.
+// A group is a list of warnings with one root cause. It is never empty.
 type group struct {
-	origin   api.Origin
+	origin   api.Origin // the component that has failed; the zero value if it is unknown
 	warnings []api.Warning
 }
 
 // groupWarnings returns the groups in the order of their first warnings.
 func groupWarnings(status api.Status) []*group {
-	// A missing table has a warning of its own, whose remedy also repairs the mirror.
-	warnings := slices.DeleteFunc(slices.Clone(status.TypedWarnings), func(w api.Warning) bool {
-		return isMirrorFailure(w) && slices.Contains(status.Missing, w.Table)
-	})
-
-	// A cause must precede its consequences. A Postfix that is disconnected also differs from its migration, and a node that cannot write
-	// to its disk also loses its leader.
-	warnings = moveToFront(warnings, api.WarnDisconnected)
-	warnings = moveToFront(warnings, api.WarnDisk)
+	warnings := withoutMirrorsOf(status.TypedWarnings, status.Missing)
+	warnings = causesFirst(warnings)
 
 	var groups []*group
 	for _, warning := range warnings {
-		origin := originIn(status, warning)
-		i := slices.IndexFunc(groups, func(g *group) bool { return g.explains(warning) })
-		if i < 0 && origin != (api.Origin{}) {
-			i = slices.IndexFunc(groups, func(g *group) bool { return g.origin == origin })
+		origin := findOrigin(warning, status)
+		g, found := findGroup(groups, warning, origin)
+		if !found {
+			g = &group{origin: origin}
+			groups = append(groups, g)
 		}
-		if i < 0 {
-			i = len(groups)
-			groups = append(groups, &group{origin: origin})
-		}
-		groups[i].warnings = append(groups[i].warnings, warning)
+		g.warnings = append(g.warnings, warning)
 	}
 	return groups
 }
 
-// moveToFront returns the warnings of one kind, followed by the others.
-func moveToFront(warnings []api.Warning, kind api.WarningKind) []api.Warning {
-	var front, others []api.Warning
-	for _, warning := range warnings {
-		if warning.Kind == kind {
-			front = append(front, warning)
-		} else {
-			others = append(others, warning)
+// findGroup returns the group that contains the cause of a warning, or else the group with the same origin.
+func findGroup(groups []*group, warning api.Warning, origin api.Origin) (*group, bool) {
+	for _, g := range groups {
+		if isSymptom(warning, g) {
+			return g, true
 		}
 	}
-	return append(front, others...)
+	if origin == (api.Origin{}) {
+		return nil, false // Two unknown origins need not be the same.
+	}
+	for _, g := range groups {
+		if g.origin == origin {
+			return g, true
+		}
+	}
+	return nil, false
 }
 
-// originIn returns the origin of a warning, given the other warnings of its status.
-func originIn(status api.Status, warning api.Warning) api.Origin {
-	origin := originOf(warning)
-	isLeaderless := slices.ContainsFunc(status.TypedWarnings, func(w api.Warning) bool { return isAboutLeader(w.Kind) })
-	hasDiskFailure := slices.ContainsFunc(status.TypedWarnings, isOwnDisk)
-	hasLostLeader := !hasDiskFailure && slices.ContainsFunc(status.TypedWarnings, func(w api.Warning) bool {
-		return originOf(w).Kind == api.OriginLeader
+// withoutMirrorsOf drops the warnings about the mirrors of missing tables. A missing table has its own warning, and creating the table
+// also repairs the mirror.
+func withoutMirrorsOf(warnings []api.Warning, missingTables []string) []api.Warning {
+	return slices.DeleteFunc(slices.Clone(warnings), func(w api.Warning) bool {
+		return isMirrorFailure(w) && slices.Contains(missingTables, w.Table)
 	})
-	isOwnFault := warning.Kind == api.WarnFault && slices.Contains(warning.Nodes, status.Name)
-	lastContact := time.Now().Add(-status.Staleness)
-	isNewImportFailure := isImportFailure(warning) && warning.Since.After(lastContact)
-	switch {
-	case origin.Kind == api.OriginCopiesBehind:
-		return origin
-	case warning.Kind == api.WarnFallback && warning.Impact == api.ImpactDeferred:
-		return failingDatabaseOf(status, warning.Table)
-	case hasDiskFailure && origin.Kind == api.OriginDatabase:
-		return origin // Free space does not bring a database back.
-	case hasDiskFailure && (origin.Kind == api.OriginLeader && warning.Kind != api.WarnRefused || warning.Setting == "data_dir"):
-		return api.Origin{Kind: api.OriginDisk}
-	case hasDiskFailure && (isNewImportFailure || slices.Contains(warning.Nodes, status.Name) && warning.Kind == api.WarnTask):
-		return api.Origin{Kind: api.OriginDisk}
-	case isOwnFault && hasLostLeader && origin.Kind != api.OriginDisk:
-		return api.Origin{Kind: api.OriginLeader} // The leader knows why it does not reach this node.
-	case isLeaderless && !hasDiskFailure && (origin.Kind == api.OriginMembers || isNewImportFailure):
-		// Members that are down are why there is no leader, and without a leader no import can commit.
-		return api.Origin{Kind: api.OriginLeader}
-	default:
-		return origin
-	}
 }
 
-// failingDatabaseOf returns the database of a Postfix table if the status reports its failure, and otherwise the zero value.
-func failingDatabaseOf(status api.Status, table string) api.Origin {
-	for _, dependency := range status.Dependencies {
-		database := api.Origin{Kind: api.OriginDatabase, Name: dependency.Without}
-		hasTable := slices.ContainsFunc(dependency.Obstacles, func(o api.Obstacle) bool { return o.Table == table })
-		if hasTable && slices.ContainsFunc(status.TypedWarnings, func(w api.Warning) bool { return w.Origin == database }) {
-			return database
-		}
-	}
-	return api.Origin{}
-}
-
-func isImportFailure(warning api.Warning) bool {
-	return warning.Kind == api.WarnTask && warning.Table != "" && !isMirrorFailure(warning)
-}
-
+// isMirrorFailure reports whether the node cannot write a mirror, which is a local file with the content of a replicated table.
 func isMirrorFailure(warning api.Warning) bool {
 	return warning.Kind == api.WarnTask && warning.Setting == "mirror"
 }
 
-// isLostMigration recognizes the warning about a migrated relay that defers mail, for example because its master.cf was restored.
-func isLostMigration(warning api.Warning) bool {
-	return warning.Kind == api.WarnAdoptedFile && warning.Table == "" && warning.Impact == api.ImpactDeferred
-}
-
-func isOwnDisk(warning api.Warning) bool {
-	return warning.Kind == api.WarnDisk
-}
-
-// originOf returns the origin that follows from a warning alone.
-func originOf(warning api.Warning) api.Origin {
-	switch {
-	case isAboutLeader(warning.Kind):
-		return api.Origin{Kind: api.OriginLeader}
-	case isOwnDisk(warning):
-		return api.Origin{Kind: api.OriginDisk}
-	case warning.Kind == api.WarnUnreachable, warning.Kind == api.WarnQuorumAtRisk:
-		return api.Origin{Kind: api.OriginMembers}
-	case warning.Kind == api.WarnMissingTable:
-		return api.Origin{Kind: api.OriginMissingTables}
-	default:
-		return warning.Origin
+// causesFirst moves two kinds of warning to the front, because a status may list them after their symptoms.
+func causesFirst(warnings []api.Warning) []api.Warning {
+	var disk, disconnected, others []api.Warning
+	for _, warning := range warnings {
+		switch warning.Kind {
+		case api.WarnDisk: // A node that cannot write to its disk also loses its Raft leader.
+			disk = append(disk, warning)
+		case api.WarnDisconnected: // If Postfix is not connected to the node, its configuration is also reported as wrong.
+			disconnected = append(disconnected, warning)
+		default:
+			others = append(others, warning)
+		}
 	}
+	return slices.Concat(disk, disconnected, others)
 }
 
-// isAboutLeader reports whether a kind of warning says that this node has no leader.
-func isAboutLeader(kind api.WarningKind) bool {
-	return kind == api.WarnNoLeader || kind == api.WarnRefused || kind == api.WarnRejoining || kind == api.WarnNoCluster
-}
-
-// explains reports whether a warning is a consequence of what the group already has.
-func (g *group) explains(warning api.Warning) bool {
-	switch {
-	case warning.Kind == api.WarnStaleTable && warning.Table != "":
-		return g.has(func(w api.Warning) bool { return isImportFailure(w) && w.Table == warning.Table })
-	case warning.Kind == api.WarnTask && len(warning.Nodes) > 0 && warning.Origin.Kind != api.OriginDatabase:
-		return g.origin == api.Origin{Kind: api.OriginDisk, Name: warning.Nodes[0]} // A node that cannot write cannot synchronize a table.
-	case warning.Kind == api.WarnDeniedTable, warning.Kind == api.WarnFallback && warning.Impact == api.ImpactDeferred:
-		return g.has(func(w api.Warning) bool { return w.LacksPassthrough })
-	case isLostMigration(warning):
-		return g.has(func(w api.Warning) bool {
-			return w.Kind == api.WarnDisconnected && slices.Equal(w.Nodes, warning.Nodes)
-		})
-	case warning.Kind == api.WarnStaleRejects:
-		return g.has(func(w api.Warning) bool { return w.Kind == api.WarnStaleTable })
-	case warning.Kind == api.WarnRejectedPeer:
-		return g.has(func(w api.Warning) bool { return w.Kind == api.WarnRefused })
-	case warning.Kind == api.WarnDiscarded:
-		return g.has(func(w api.Warning) bool { return w.Kind == api.WarnRejoining })
-	case warning.Kind == api.WarnFewVoters:
-		return g.has(func(w api.Warning) bool { return w.Kind == api.WarnUnreachable || w.Kind == api.WarnFault })
-	case listsFallbacksInUse(warning):
-		return g.origin.Kind == api.OriginDatabase
-	default:
-		return false
-	}
-}
-
-// fault returns what the leader has found wrong with a member, if the group has that.
-func (g *group) fault() (found api.Warning, exists bool) {
-	i := slices.IndexFunc(g.warnings, func(w api.Warning) bool { return w.Kind == api.WarnFault })
-	if i < 0 {
-		return api.Warning{}, false
-	}
-	return g.warnings[i], true
-}
-
+// has reports whether any warning of the group matches.
 func (g *group) has(matches func(api.Warning) bool) bool {
 	return slices.ContainsFunc(g.warnings, matches)
 }
 
-// listsFallbacksInUse recognizes the one warning about fallback copies that does not concern a single table.
-func listsFallbacksInUse(warning api.Warning) bool {
-	return warning.Kind == api.WarnFallback && warning.Table == ""
+// firstOfKind returns the first warning of the group that has the given kind.
+func (g *group) firstOfKind(kind api.WarningKind) (api.Warning, bool) {
+	for _, warning := range g.warnings {
+		if warning.Kind == kind {
+			return warning, true
+		}
+	}
+	return api.Warning{}, false
+}
+
+func (g *group) hasKind(kind api.WarningKind) bool {
+	_, found := g.firstOfKind(kind)
+	return found
 }

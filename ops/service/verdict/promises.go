@@ -47,7 +47,7 @@ func withoutUnfoundedPromises(incidents []api.Incident, status api.Status) []api
 // doubtAboutPostfix returns a clause that says why Postfix may not be accepting mail, or "" if the status shows no such reason.
 func doubtAboutPostfix(status api.Status) string {
 	concernsOwnDisk := func(w api.Warning) bool {
-		origin := originOf(w)
+		origin := defaultOrigin(w)
 		isLocal := len(w.Nodes) == 0 || slices.Contains(w.Nodes, status.Name)
 		return isLocal && (origin.Kind == api.OriginDisk || w.Setting == "data_dir")
 	}

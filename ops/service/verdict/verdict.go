@@ -1,7 +1,7 @@
 // Package verdict turns the warnings of a status into incidents: one for each cause, with its effect on mail and what to do.
 //
 // A database that fails has two warnings for each of its tables, and one for its fallback copies. An operator should see one problem. So
-// each warning is given an origin (group.go), and the warnings with the same origin are described together. The first of them is the main
+// each warning is given an origin (origin.go), and the warnings with the same origin are described together. The first of them is the main
 // one, because the status lists causes before their consequences. Only typed fields decide, and never the text of a message.
 package verdict
 
@@ -41,7 +41,7 @@ func withReadiness(incidents []api.Incident, status api.Status) []api.Incident {
 	if status.Ready || status.ServesStale {
 		return incidents
 	}
-	i := slices.IndexFunc(incidents, func(incident api.Incident) bool { return isAboutLeader(incident.Kind) || incident.Kind == api.WarnDisk })
+	i := slices.IndexFunc(incidents, func(incident api.Incident) bool { return meansNoLeader(incident.Kind) || incident.Kind == api.WarnDisk })
 	if i < 0 {
 		i = len(incidents)
 		incidents = append(incidents, api.Incident{
@@ -122,7 +122,7 @@ func describeMail(main api.Warning, impact api.Impact) string {
 	switch {
 	case main.Mail != "":
 		return main.Mail
-	case originOf(main) == api.Origin{Kind: api.OriginDisk} && impact == api.ImpactUnknown:
+	case defaultOrigin(main) == api.Origin{Kind: api.OriginDisk} && impact == api.ImpactUnknown:
 		return queueMayBeFull
 	case isMirrorFailure(main):
 		return "Postfix reads that mirror itself, so it misses changes, and mail is deferred if the file is missing or damaged"
@@ -184,7 +184,7 @@ func (g *group) membershipSummary(status api.Status) string {
 	if isWaitingTable(main) {
 		texts = nil // The last clause names it with the others.
 	}
-	if fault, exists := g.fault(); exists && main.Kind != api.WarnFault {
+	if fault, exists := g.firstOfKind(api.WarnFault); exists && main.Kind != api.WarnFault {
 		texts = []string{fault.Text, main.Text}
 	} else if main.Kind == api.WarnNoLeader && lacksQuorum(status) {
 		texts = []string{"quorum is lost, so there is " + main.Text}
