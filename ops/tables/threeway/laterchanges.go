@@ -1,14 +1,18 @@
 package threeway
 
-// The undo of a restore must keep later changes, such as a put of ann@example.com on the next day. This file finds the later changes of one
-// key in the history of its table, which has two kinds of record:
+// This file lists the changes of one key since a table was restored from a backup. Undoing the restore must preserve them.
 //
-//	kind           made by                  holds
-//	key record     a put, a delete, a ban   one key, with its old and new item
-//	table record   a large import, a drop   the previous version of the table
+// Suppose that the key info@example.com has the value ann after the restore, and is then changed three times:
 //
-// Key records are indexed by key. Listing the keys that a table record has changed could take more memory than the table, so a key is
-// looked up in the versions before and after each table record instead.
+//	position   command           what the history records
+//	0          put bob           an entry record: the key, the old value ann, and the new value bob
+//	1          import a file     a table record: the whole table as it was before the import
+//	2          delete            an entry record: the key, the old value eve, and no new value
+//
+// changesOfKey then returns ann -> bob, bob -> eve, and eve -> none.
+//
+// Entry records are indexed by key. A table record does not say which keys have changed, and a list of them could be larger than the
+// table. So the second change is found by looking up the key in the tables before and after the import.
 
 import (
 	"cmp"
@@ -17,95 +21,140 @@ import (
 	"postraft/fsm"
 )
 
-// A History is the input from which LaterChanges are built.
-type History struct {
-	Records []fsm.Record // since the restore, oldest first; there may be gaps
-	Current *fsm.Table
-
-	// TableAt returns the table as it was after a log entry. isKnown is false if a gap in the history hides it.
-	TableAt func(index uint64) (table *fsm.Table, isKnown bool)
-
-	// AlreadyMerged lists the ways of change whose effect the caller has merged into the KeyVersions, such as the syncs from a database.
-	// The undo does not count them as writes.
-	AlreadyMerged []fsm.Way
-}
-
-// LaterChanges are the changes of one table since a restore.
-type LaterChanges struct {
-	keyRecords    map[string][]keyRecord // by key
-	tableRecords  []tableRecord
-	alreadyMerged []fsm.Way
-}
-
-type keyRecord struct {
-	*fsm.Record
-	position int // in History.Records
-
-	// The items in the record lack the rule that the imported text of a cidr table has for the key. This version supplies that text.
-	text Version
-}
-
-type tableRecord struct {
-	*fsm.Record
-	position      int // in History.Records
-	before, after Version
-}
-
-// bytesPerRecord estimates the memory that LaterChanges take for one record.
+// bytesPerRecord estimates the memory that LaterChanges need for one record.
 const bytesPerRecord = 150
 
-// LaterChanges indexes the records of a history. It omits a table record whose result is unknown, and fails only for lack of memory.
+// A History is what has happened to one table since a restore.
+type History struct {
+	Records []fsm.Record // oldest first; some may have been evicted
+	Current *fsm.Table   // the table after the last record
+
+	// TableAt returns the table as it was after a Raft log entry. isKnown is false if the records to rebuild it have been evicted.
+	TableAt func(index uint64) (table *fsm.Table, isKnown bool)
+
+	// IgnoredWays lists the kinds of change that Undo need not preserve, because the caller does so. An example is fsm.WayServer, an
+	// import from an SQL server.
+	IgnoredWays []fsm.Way
+}
+
+// LaterChanges is a History that is indexed for lookups by key.
+type LaterChanges struct {
+	entryRecords map[string][]entryRecord // by key
+	tableRecords []tableRecord
+	ignoredWays  []fsm.Way
+}
+
+// An entryRecord is a change of one key.
+type entryRecord struct {
+	record   *fsm.Record
+	position int // in History.Records
+
+	// lastImport is a version of the table with the imported rules that were in effect at the time of the record; see entryRecord.change.
+	lastImport Version
+}
+
+// A tableRecord is a change that has replaced the whole table.
+type tableRecord struct {
+	record   *fsm.Record
+	position int // in History.Records
+	before   Version
+	after    Version
+}
+
+// LaterChanges indexes a history. It fails only if that would exceed the memory limit of the Reader.
 func (r *Reader) LaterChanges(history History) (*LaterChanges, error) {
 	if err := r.memory.Reserve(int64(len(history.Records)) * bytesPerRecord); err != nil {
 		return nil, err
 	}
-	changes := &LaterChanges{keyRecords: map[string][]keyRecord{}, alreadyMerged: history.AlreadyMerged}
+	entryRecords, err := r.entryRecordsByKey(history)
+	if err != nil {
+		return nil, err
+	}
+	tableRecords, err := r.tableRecords(history)
+	if err != nil {
+		return nil, err
+	}
+	return &LaterChanges{entryRecords: entryRecords, tableRecords: tableRecords, ignoredWays: history.IgnoredWays}, nil
+}
 
-	// The history stores only previous versions, so the loop starts at the current table and walks back in time.
+// entryRecordsByKey walks from the current table back in time, because a table record stores only the table before it.
+func (r *Reader) entryRecordsByKey(history History) (map[string][]entryRecord, error) {
 	version, err := r.Version(history.Current)
 	if err != nil {
 		return nil, err
 	}
+	byKey := map[string][]entryRecord{}
 	for position := range slices.Backward(history.Records) {
 		record := &history.Records[position]
-		isKeyRecord := !record.Whole
-		if isKeyRecord {
-			key := string(record.Key)
-			changes.keyRecords[key] = append(changes.keyRecords[key], keyRecord{Record: record, position: position, text: version})
+		if isTableRecord(record) {
+			version, err = r.Version(record.Before)
+			if err != nil {
+				return nil, err
+			}
 			continue
 		}
+		key := string(record.Key)
+		byKey[key] = append(byKey[key], entryRecord{record: record, position: position, lastImport: version})
+	}
+	return byKey, nil
+}
 
-		version, err = r.Version(record.Before)
-		if err != nil {
-			return nil, err
+// tableRecords returns the table records of a history. It skips a record if the table after it is no longer known.
+func (r *Reader) tableRecords(history History) ([]tableRecord, error) {
+	var records []tableRecord
+	for position := range history.Records {
+		record := &history.Records[position]
+		if !isTableRecord(record) {
+			continue
 		}
-		result, isKnown := history.TableAt(record.Index)
+		tableAfter, isKnown := history.TableAt(record.Index)
 		if !isKnown {
 			continue
 		}
-		after, err := r.Version(result)
+		before, err := r.Version(record.Before)
 		if err != nil {
 			return nil, err
 		}
-		changes.tableRecords = append(changes.tableRecords, tableRecord{Record: record, position: position, before: version, after: after})
+		after, err := r.Version(tableAfter)
+		if err != nil {
+			return nil, err
+		}
+		records = append(records, tableRecord{record: record, position: position, before: before, after: after})
 	}
-	return changes, nil
+	return records, nil
+}
+
+func isTableRecord(record *fsm.Record) bool {
+	return record.Whole
 }
 
 // changesOfKey returns the changes of a key, oldest first.
 func (c *LaterChanges) changesOfKey(key []byte) []keyChange {
 	var changes []keyChange
-	for _, record := range c.keyRecords[string(key)] {
-		before := record.text.withImportedRule(key, record.OldItem())
-		after := record.text.withImportedRule(key, record.NewItem())
-		changes = append(changes, newKeyChange(record.Record, record.position, before, after))
+	for _, record := range c.entryRecords[string(key)] {
+		changes = append(changes, record.change(key))
 	}
 	for _, record := range c.tableRecords {
-		change := newKeyChange(record.Record, record.position, record.before.Item(key), record.after.Item(key))
+		change := record.change(key)
 		if !change.changedValues().isEmpty() {
 			changes = append(changes, change)
 		}
 	}
 	slices.SortFunc(changes, func(a, b keyChange) int { return cmp.Compare(a.position, b.position) })
 	return changes
+}
+
+// change returns the old and the new value of the key.
+//
+// In a table of networks (cidr), a record omits the imported rules. If the rule "10.0.0.0/8 REJECT" was imported and then overridden by
+// a put of OK, the record says none -> OK, and change returns REJECT -> OK.
+func (e entryRecord) change(key []byte) keyChange {
+	before := e.lastImport.withImportedRule(key, e.record.OldItem())
+	after := e.lastImport.withImportedRule(key, e.record.NewItem())
+	return newKeyChange(e.record, e.position, before, after)
+}
+
+// change returns the old and the new value of a key. They are equal for most keys.
+func (t tableRecord) change(key []byte) keyChange {
+	return newKeyChange(t.record, t.position, t.before.Item(key), t.after.Item(key))
 }

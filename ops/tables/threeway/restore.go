@@ -61,7 +61,7 @@ func (c *LaterChanges) Undo(key []byte, versions KeyVersions, now time.Time) Out
 	written := versions.visibleWrites(changes, now)
 	isTouched := !written.isEmpty()
 	for _, write := range effectiveWrites(changes, versions.AfterRestore) {
-		if !slices.Contains(c.alreadyMerged, write.record.Way) {
+		if !slices.Contains(c.ignoredWays, write.record.Way) {
 			written = written.union(write.writtenValues())
 			isTouched = true
 		}

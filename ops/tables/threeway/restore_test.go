@@ -681,8 +681,8 @@ func TestLaterChanges_OnlyBans(t *testing.T) {
 	}
 }
 
-// TestLaterChanges_AlreadyMerged ensures that a merged change writes nothing, and that a later restore can still revert the writes after it.
-func TestLaterChanges_AlreadyMerged(t *testing.T) {
+// TestLaterChanges_IgnoredWays ensures that an ignored change writes nothing, and that a restore can still revert the writes after it.
+func TestLaterChanges_IgnoredWays(t *testing.T) {
 	synced := keyValues{permanent: "b"}
 	forwarded := keyValues{permanent: "b", temporary: "y"}
 	for name, history := range map[string][]fsm.Record{
@@ -696,7 +696,7 @@ func TestLaterChanges_AlreadyMerged(t *testing.T) {
 			newRecord(fsm.WayRestore, forwarded, absent),
 		},
 	} {
-		changes, err := threeway.NewReader(nil).LaterChanges(threeway.History{Records: history, AlreadyMerged: []fsm.Way{fsm.WayServer}})
+		changes, err := threeway.NewReader(nil).LaterChanges(threeway.History{Records: history, IgnoredWays: []fsm.Way{fsm.WayServer}})
 		if err != nil {
 			t.Fatal(err)
 		}
