@@ -46,6 +46,11 @@ var importRules = []importRule{
 		forbidden: []string{"postraft/cluster", "github.com/hashicorp"},
 	},
 	{
+		statement: "the console reaches other nodes through the service",
+		packages:  []string{"ops/console/once"},
+		forbidden: []string{"postraft/cluster"},
+	},
+	{
 		statement: "only the API, its client, the console and their wiring know HTTP",
 		packages:  []string{"ops"},
 		except: []string{"ops/api", "ops/client", "ops/server", "ops/console", "ops/agent",

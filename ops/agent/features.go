@@ -49,14 +49,14 @@ type features struct {
 	staleness  *staleness.Guard // defers unknown recipients while a table may lack changes
 	caches     *caches.Caches   // buffers the writes of verify(8) and postscreen(8)
 	banQueue   *bans.Queue      // keeps the bans of fail2ban until the cluster has them
-	forms      *once.Ledger     // recognizes a form of the console that was sent twice
 	migrations *adopted.Monitor // compares this relay with what "postraft adopt" has set up
 
 	// restarts makes smtpd(8) restart when a list of domains changes. attachNode sets it, and the node may ask for it before.
 	restarts atomic.Pointer[smtpdrestart.Restarter]
 
-	// newService sets this.
+	// newService sets these.
 	relayHandler cluster.Handler // answers the questions of other relays
+	forms        *once.Ledger    // recognizes a form of the console that was sent twice
 
 	// attachService creates these.
 	watchedFiles *watchedfiles.Set    // imports local files into raft tables
@@ -90,7 +90,6 @@ func (f *features) attachNode() {
 	}
 	f.caches = caches.New(f.core.node.Node, useOf, f.core.fixed.MaxMemory)
 	f.banQueue = bans.OpenQueue(filepath.Join(f.core.fixed.Node.DataDir, bansFile), f.core.warnings)
-	f.forms = once.NewLedger(f.core.node.Node)
 }
 
 func (f *features) extendProxy(proxyConfig *proxy.Config) {
@@ -114,7 +113,7 @@ func (f *features) newService(serviceConfig service.Config) server.Config {
 	serviceConfig.StaleTable = f.staleness.Of
 	serviceConfig.RestartsSMTPServers = f.staleness.RestartsSMTPServers
 	serviceConfig.Configuration = configuration{current: core.current, reloadCh: core.reloadCh, unusableSources: f.databases.UnusableSources}
-	serverConfig, reviewer := newServiceWithRoutes(serviceConfig, requestParts{
+	serverConfig, requests := newServiceWithRoutes(serviceConfig, requestParts{
 		relays:        core.relays,
 		postfix:       &core.postfix,
 		staleness:     f.staleness,
@@ -122,11 +121,11 @@ func (f *features) newService(serviceConfig service.Config) server.Config {
 		migrations:    f.migrations,
 		banQueue:      f.banQueue,
 		caches:        f.caches,
-		forms:         f.forms,
 		checkSettings: func() []error { return preflight.CheckRunning(core.current) },
 	})
-	f.relayHandler = reviewer.RelayHandler()
-	f.migrations.Attach(adopted.Cluster{Service: serverConfig.Service, Reviewer: reviewer})
+	f.relayHandler = requests.reviewer.RelayHandler()
+	f.forms = requests.forms
+	f.migrations.Attach(adopted.Cluster{Service: serverConfig.Service, Reviewer: requests.reviewer})
 	return serverConfig
 }
 

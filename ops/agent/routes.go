@@ -30,7 +30,7 @@ import (
 )
 
 // requestParts are the parts of a running agent that the features use to serve requests. An agent sets all of them, and
-// NewServerConfig only relays, postfix and forms.
+// NewServerConfig only relays and postfix.
 type requestParts struct {
 	relays        *site.Site
 	postfix       *mta.Host
@@ -39,7 +39,6 @@ type requestParts struct {
 	migrations    adopted.Tracker
 	banQueue      *bans.Queue
 	caches        *caches.Caches
-	forms         *once.Ledger
 	checkSettings func() []error
 }
 
@@ -48,20 +47,23 @@ type requestFeatures struct {
 	reviewer *review.Reviewer     // finds the problems of a change or of the site, and traces mail
 	drift    adopted.Reporter     // reports the relays that differ from their migration, and so may ignore a change
 	reloads  mirror.ManualReloads // reports the relays on which a change needs "postfix reload"
+	forms    *once.Ledger         // recognizes a form that was sent twice; newServiceWithRoutes sets it
 }
 
 // newServiceWithRoutes builds the service with the advisers of all features. It returns the configuration of an HTTP server with that
-// service and their routes, and the reviewer, which also answers the questions of other relays.
-func newServiceWithRoutes(serviceConfig service.Config, parts requestParts) (server.Config, *review.Reviewer) {
+// service and their routes, and the features, whose reviewer and forms also answer the questions of other nodes.
+func newServiceWithRoutes(serviceConfig service.Config, parts requestParts) (server.Config, requestFeatures) {
 	r := newRequestFeatures(serviceConfig, parts)
 	serviceConfig.Advisers = r.advisers(serviceConfig.Logger)
+	svc := service.New(serviceConfig)
+	r.forms = once.NewLedger(svc)
 	serverConfig := server.Config{
-		Service:   service.New(serviceConfig),
+		Service:   svc,
 		Logger:    serviceConfig.Logger,
 		Endpoints: r.endpoints(),
 		Pages:     func(g *gate.Gate) http.Handler { return r.consolePages(g, serviceConfig) },
 	}
-	return serverConfig, r.reviewer
+	return serverConfig, r
 }
 
 func newRequestFeatures(serviceConfig service.Config, parts requestParts) requestFeatures {
@@ -135,6 +137,6 @@ func NewServerConfig(serviceConfig service.Config, postfix *mta.Host) server.Con
 	serviceConfig.Board = board.Open(serviceConfig.Node, "", serviceConfig.Logger)
 	relays := site.New(site.Config{Node: serviceConfig.Node, Board: serviceConfig.Board, Postfix: postfix})
 	serviceConfig.Relays = relays
-	config, _ := newServiceWithRoutes(serviceConfig, requestParts{relays: relays, postfix: postfix, forms: once.NewLedger(serviceConfig.Node)})
+	config, _ := newServiceWithRoutes(serviceConfig, requestParts{relays: relays, postfix: postfix})
 	return config
 }

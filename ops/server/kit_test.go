@@ -102,12 +102,13 @@ func serverConfig(t testing.TB, n tables.Node, edit func(*serverOptions)) Config
 	if opts.Staleness != nil {
 		core.StaleTable = opts.Staleness.Of
 	}
+	svc := service.New(core)
 	pages := console.Config{
 		NodeName:              n.Node.Name,
 		Logger:                opts.Logger,
 		Relays:                relays,
 		Reviewer:              reviewer,
-		Forms:                 once.NewLedger(n.Node),
+		Forms:                 once.NewLedger(svc),
 		IgnoredChangeWarnings: migrations.IgnoredChangeWarnings,
 	}
 	return Config{
@@ -116,7 +117,7 @@ func serverConfig(t testing.TB, n tables.Node, edit func(*serverOptions)) Config
 		MaxUpload:  opts.MaxUpload,
 		Proxy:      opts.Proxy,
 		Silence:    opts.Silence,
-		Service:    service.New(core),
+		Service:    svc,
 		Endpoints:  featureEndpoints(relays, reviewer, migrations),
 		Pages:      func(g *gate.Gate) http.Handler { return console.NewHandler(g, pages) },
 	}

@@ -21,7 +21,7 @@ import (
 	"sync"
 	"time"
 
-	"postraft/cluster"
+	"postraft/ops/service"
 )
 
 const (
@@ -57,26 +57,26 @@ type entry struct {
 
 // A Ledger has the forms that are being processed, and the receipts of those that were saved recently. It is safe for concurrent use.
 type Ledger struct {
-	node *cluster.Node
+	service *service.Service
 
 	mu      sync.Mutex // guards entries
 	entries map[string]*entry
 }
 
 // NewLedger returns the ledger of a node. Other nodes can use it once its method Answer handles cluster.TopicForms.
-func NewLedger(node *cluster.Node) *Ledger {
-	return &Ledger{node: node, entries: map[string]*entry{}}
+func NewLedger(s *service.Service) *Ledger {
+	return &Ledger{service: s, entries: map[string]*entry{}}
 }
 
 // Do calls process, unless an earlier call with the same key has left a receipt. It then returns that receipt, and otherwise nil. process
 // returns its own receipt, or nil if it has saved nothing. Do fails only if ctx ends while it waits for an earlier call.
 func (l *Ledger) Do(ctx context.Context, key string, process func() []byte) (earlier []byte, err error) {
-	keeperID := cmp.Or(l.node.LeaderID(), l.node.ID())
+	keeperID := cmp.Or(l.service.LeaderID(), l.service.NodeID())
 	for ctx.Err() == nil {
 		claim, err := l.ask(ctx, keeperID, question{Key: key})
 		switch {
 		case err != nil:
-			keeperID = l.node.ID()
+			keeperID = l.service.NodeID()
 		case claim.Receipt != nil:
 			return claim.Receipt, nil
 		case !claim.IsBusy:
@@ -90,7 +90,7 @@ func (l *Ledger) Do(ctx context.Context, key string, process func() []byte) (ear
 
 // ask returns the answer of the ledger on the node with a server id. It cannot fail for this node.
 func (l *Ledger) ask(ctx context.Context, id string, q question) (answer, error) {
-	if id == l.node.ID() {
+	if id == l.service.NodeID() {
 		return l.reply(ctx, q), nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, askTimeout)
@@ -99,7 +99,7 @@ func (l *Ledger) ask(ctx context.Context, id string, q question) (answer, error)
 	if err != nil {
 		return answer{}, err
 	}
-	encoded, err = l.node.Ask(ctx, id, cluster.TopicForms, encoded)
+	encoded, err = l.service.AskAboutForm(ctx, id, encoded)
 	if err != nil {
 		return answer{}, err
 	}

@@ -11,6 +11,7 @@ import (
 	"postraft/cluster/clustertest"
 	"postraft/dict/base/testkit"
 	"postraft/ops/console/once"
+	"postraft/ops/service"
 )
 
 // newLedgers returns the ledgers of a cluster of three nodes. Unless a node answers, it behaves like a release without a ledger.
@@ -29,7 +30,7 @@ func newLedgers(t *testing.T, answers func(node string) bool) []*once.Ledger {
 	c.Leader()
 	var ledgers []*once.Ledger
 	for _, node := range c.Nodes {
-		ledger := once.NewLedger(node.Node)
+		ledger := once.NewLedger(service.New(service.Config{Node: node.Node})) // A ledger needs no sources.
 		byName.Store(node.Name(), ledger)
 		ledgers = append(ledgers, ledger)
 	}
