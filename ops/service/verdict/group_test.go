@@ -74,7 +74,8 @@ func TestGroupWarnings(t *testing.T) {
 		{warnings: "lostContact unreachable newImport", want: "lostContact | unreachable | newImport"},
 		{warnings: "noLeader newImport oldImport mirror", want: "noLeader newImport | oldImport | mirror"},
 		{warnings: "noLeader disk refused unreachable", want: "disk noLeader | refused | unreachable"},
-		{warnings: "disk dataDir newFileImport ownTask otherTask newImport", want: "disk dataDir newFileImport ownTask | otherTask | newImport"},
+		{warnings: "disk dataDir newFileImport newImport", want: "disk dataDir newFileImport | newImport"},
+		{warnings: "disk ownTask otherTask", want: "disk ownTask | otherTask"},
 
 		// The rules for symptoms.
 		{warnings: "newFileImport oldImport staleAliases staleRejects", want: "newFileImport | oldImport staleAliases staleRejects"},

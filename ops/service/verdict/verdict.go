@@ -41,7 +41,9 @@ func withReadiness(incidents []api.Incident, status api.Status) []api.Incident {
 	if status.Ready || status.ServesStale {
 		return incidents
 	}
-	i := slices.IndexFunc(incidents, func(incident api.Incident) bool { return meansNoLeader(incident.Kind) || incident.Kind == api.WarnDisk })
+	i := slices.IndexFunc(incidents, func(incident api.Incident) bool {
+		return meansNoLeader(incident.Kind) || incident.Kind == api.WarnDisk
+	})
 	if i < 0 {
 		i = len(incidents)
 		incidents = append(incidents, api.Incident{
