@@ -12,6 +12,7 @@ import (
 	"postraft/ops/console/wording"
 	"postraft/ops/helpdesk/people"
 	"postraft/ops/postfix/catalog"
+	"postraft/ops/tables"
 )
 
 // After a change, every form redirects to a page with the parameter "done". This file builds the confirmation at the top of that page,
@@ -108,7 +109,8 @@ func describeRule(r *request, records []fsm.TableRecord) string {
 	const maxRecords = 2 // A domain can have two spellings.
 	record := records[0]
 	roles := r.desk().Roles(r.Context())
-	if len(records) > maxRecords || isAboutTable(record) || !roles.IsConfigured(record.Table) || slices.Equal(record.Old, record.New) {
+	isLarge := len(records) > maxRecords || tables.IsAboutTable(record)
+	if isLarge || !roles.IsConfigured(record.Table) || slices.Equal(record.Old, record.New) {
 		return ""
 	}
 	use := roles.Of(record.Table)

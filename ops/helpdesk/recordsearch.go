@@ -29,7 +29,7 @@ func (d *Desk) SearchRecord(record fsm.TableRecord, text string) iter.Seq[fsm.Ch
 		}
 		return diffKeys(before, after, keys)
 	}
-	return wholeTableChanges(d.node.FSM(), record, d.node.Owner(record.Table), diffMatches)
+	return d.node.ExpandTableRecord(record, d.node.Owner(record.Table), diffMatches)
 }
 
 // matchingKeys returns the sorted keys whose entries contain a text in any version of a table. A version may be nil. ok is false if there
