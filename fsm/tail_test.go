@@ -192,7 +192,7 @@ func checkAgainstPrefixes(got *State, prefixes []*State) error {
 // checkFallbackCopy verifies each answer of the copy. The copy reads several entries for one key, so it may wait although no prefix
 // changes its answer. It must not wait if the tail leaves its table alone.
 func checkFallbackCopy(got *State, prefixes []*State) error {
-	boxes := fallback.Copy{Table: copyTable, Definition: copyDefinition}
+	boxes := fallback.Copy{RaftTable: copyTable, QueryDigest: copyDefinition}
 	isWaiting := slices.Contains(got.WaitingTables(), copyTable)
 	for _, key := range []string{"ann@example.com", "zoe@example.com", "zoe@example.net"} {
 		answer, err := boxes.Lookup(got, []byte(key))

@@ -59,7 +59,7 @@ func (t *quietTable) LookupQuickly(key []byte, _ dict.Flags) ([]byte, bool, erro
 
 func dialQuietSite(t testing.TB) *client {
 	site := &quietSite{
-		copies: fallback.Copies{"mysql:copied": {Table: "copied", Definition: "q", Server: "db"}},
+		copies: fallback.Copies{"mysql:copied": {RaftTable: "copied", QueryDigest: "q", Server: "db"}},
 		originals: fallback.Originals{
 			"migrated":  {Name: "mysql:original", Server: "db"},
 			"shareable": {Name: "mysql:original", Server: "db", IsShareable: true},

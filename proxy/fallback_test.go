@@ -36,8 +36,8 @@ type twoCopies struct{ plainCatalog }
 
 func (twoCopies) Copies() fallback.Copies {
 	return fallback.Copies{
-		"mysql:aliases": {Table: "aliases", Definition: "q", Server: "db"},
-		"mysql:boxes":   {Table: "boxes", Definition: "q", Server: "db"},
+		"mysql:aliases": {RaftTable: "aliases", QueryDigest: "q", Server: "db"},
+		"mysql:boxes":   {RaftTable: "boxes", QueryDigest: "q", Server: "db"},
 	}
 }
 
@@ -234,9 +234,9 @@ func (u unusableCopies) State(string) (fallback.Tables, error) { return u.twoCop
 // TestFallback_Unusable ensures that a copy which can answer no key never takes a lookup from a server that is only slow.
 func TestFallback_Unusable(t *testing.T) {
 	for name, copies := range map[string]unusableCopies{
-		"distrusted":  {boxes: fallback.Copy{Table: "boxes", Definition: "q", IsDistrusted: true}},
-		"other query": {boxes: fallback.Copy{Table: "boxes", Definition: "other"}},
-		"unavailable": {boxes: fallback.Copy{Table: "boxes", Definition: "q"}, stateErr: dict.ErrRetry},
+		"distrusted":  {boxes: fallback.Copy{RaftTable: "boxes", QueryDigest: "q", IsDistrusted: true}},
+		"other query": {boxes: fallback.Copy{RaftTable: "boxes", QueryDigest: "other"}},
+		"unavailable": {boxes: fallback.Copy{RaftTable: "boxes", QueryDigest: "q"}, stateErr: dict.ErrRetry},
 	} {
 		t.Run(name, func(t *testing.T) {
 			withFallbacks(t, copies, func(db *stockDatabase, want func(table, key, reply string) time.Duration) {

@@ -138,7 +138,7 @@ func (r *recording) addCounters(server *proxy.Server) {
 	}
 	clock := func(t time.Time) string { return t.UTC().Format("15:04:05.000") }
 	for _, name := range []string{"aliases", "boxes", "lists", "users"} {
-		use := server.UseOf(fallback.Copy{Table: name, Server: "db"})
+		use := server.UseOf(fallback.Copy{RaftTable: name, Server: "db"})
 		r.addf("stand-in %s: answered %d, deferred %d, used %s, failing since %s, table answered %s, server answered %s", name,
 			use.Answered, use.Deferred, clock(use.LastUsed), clock(use.FailingSince), clock(use.LastAnswer), clock(use.LastServerAnswer))
 	}
@@ -193,7 +193,7 @@ func awaitRecovery(h *harness, c *client) {
 	testkit.Eventually(h.t, "the database answers", func() error {
 		for _, table := range []string{"raft:aliases", "raft:boxes", "mysql:lists", "mysql:users"} {
 			_, standIn, _ := strings.Cut(table, ":")
-			use := h.server.UseOf(fallback.Copy{Table: standIn, Server: "db"})
+			use := h.server.UseOf(fallback.Copy{RaftTable: standIn, Server: "db"})
 			c.send("request|lookup|table|" + table + "|flags|0|key|" + probeKey + "||")
 			if reply := c.list(); reply != found("new") || !use.FailingSince.IsZero() {
 				return fmt.Errorf("%s has replied %s, and was failing since %v", table, reply, use.FailingSince)

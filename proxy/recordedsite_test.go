@@ -130,8 +130,8 @@ func (*recordedSite) approval() *proxy.Approval {
 
 func (s *recordedSite) Copies() fallback.Copies {
 	return fallback.Copies{
-		"mysql:lists": {Table: "lists", Definition: "q", Server: "db", IsShareable: s.isShareable},
-		"mysql:users": {Table: "users", Definition: "q", Server: "db", IsShareable: s.isShareable, IsEmptied: s.is(emptied)},
+		"mysql:lists": {RaftTable: "lists", QueryDigest: "q", Server: "db", IsShareable: s.isShareable},
+		"mysql:users": {RaftTable: "users", QueryDigest: "q", Server: "db", IsShareable: s.isShareable, IsEmptied: s.is(emptied)},
 	}
 }
 

@@ -55,7 +55,7 @@ func serveRefusedSite(t *testing.T) (*harness, *client) {
 // itself if the query needs a whole address and the key is a bare domain, so it does not show that the login works.
 func TestLoop_SignsOfWorkingServer(t *testing.T) {
 	h, c := serveRefusedSite(t)
-	boxes := fallback.Copy{Table: "boxes", Server: "db"}
+	boxes := fallback.Copy{RaftTable: "boxes", Server: "db"}
 	before := h.server.UseOf(boxes).LastServerAnswer
 	if before.IsZero() {
 		t.Fatal("the keys that were found do not count as answers")

@@ -167,7 +167,7 @@ func (c *standbyTables) Originals() fallback.Originals {
 func (c *standbyTables) standIns() []string {
 	tables := slices.Collect(maps.Keys(c.originals))
 	for _, fallbackCopy := range c.Copies() {
-		tables = append(tables, fallbackCopy.Table)
+		tables = append(tables, fallbackCopy.RaftTable)
 	}
 	slices.Sort(tables)
 	return tables

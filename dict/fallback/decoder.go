@@ -3,10 +3,7 @@ package fallback
 // A fallback copy stores the answers of an SQL or LDAP table in a compressed form, with a rule in JSON that says how to read them. This
 // file lets successive lookups share the parsed rule and their buffers. It caches no answer.
 
-import (
-	"postraft/dict/fallback/copytable"
-	"postraft/dict/stale"
-)
+import "postraft/dict/fallback/copytable"
 
 // maxIdleDecoders is how many concurrent lookups in one copy can do without parsing its rule.
 const maxIdleDecoders = 4
@@ -15,7 +12,7 @@ const maxIdleDecoders = 4
 //
 // Each call creates another cache, and the operator == treats copies with different caches as different.
 func (c Copy) WithCache() Copy {
-	c.idleCh = make(chan *decoder, maxIdleDecoders)
+	c.idleDecodersCh = make(chan *decoder, maxIdleDecoders)
 	return c
 }
 
@@ -24,7 +21,7 @@ type decoder struct {
 	content *copytable.Copy // has the parsed rule and the buffers, and reads its entries with the method get
 
 	// These say where the entries are for the current caller.
-	tables    stale.Tables
+	tables    RaftTables
 	raftTable string
 
 	// readErr is set if the current caller could not read some entry. The content has taken that entry for an absent one, so its results
@@ -38,31 +35,45 @@ func newDecoder() *decoder {
 	return d
 }
 
-// open returns a decoder for the copy in one version of the raft tables. It never blocks. The caller must release the decoder.
-func (c Copy) open(tables stale.Tables) *decoder {
+// acquireDecoder returns a decoder for the copy in one version of the raft tables. It never blocks. The caller must release the decoder.
+func (c Copy) acquireDecoder(tables RaftTables) *decoder {
 	d := c.idleOrNewDecoder()
 	d.tables = tables
-	d.raftTable = c.Table
+	d.raftTable = c.RaftTable
 	d.readErr = nil
 	return d
 }
 
 func (c Copy) idleOrNewDecoder() *decoder {
 	select {
-	case d := <-c.idleCh:
+	case d := <-c.idleDecodersCh:
 		return d
 	default: // The cache is empty, or there is none.
 		return newDecoder()
 	}
 }
 
-// release keeps a decoder for another lookup, if the copy has a cache with room for it.
-func (c Copy) release(d *decoder) {
+// releaseDecoder keeps a decoder for another lookup, if the copy has a cache with room for it.
+func (c Copy) releaseDecoder(d *decoder) {
 	d.tables = nil // An idle decoder must not keep an old version of all tables in memory.
 	select {
-	case c.idleCh <- d:
+	case c.idleDecodersCh <- d:
 	default:
 	}
+}
+
+func (d *decoder) hasQueryDigest(digest string) bool {
+	return d.content.HasQueryDigest(digest)
+}
+
+func (d *decoder) lookup(key []byte) (copytable.Answer, error) {
+	answer := d.content.Lookup(string(key))
+	return answer, d.readErr
+}
+
+func (d *decoder) header() (copytable.Header, error) {
+	header := d.content.Header()
+	return header, d.readErr
 }
 
 func (d *decoder) get(key []byte) []byte {

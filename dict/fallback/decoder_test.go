@@ -30,7 +30,7 @@ func emptyCopy(rule *copytable.Rule) tableVersion {
 	notFound := copytable.Answer{Status: copytable.NotFound}
 	proofs := copytable.Set{anyAddress.Proof(notFound.Encode())}
 
-	entries := copytable.Header{Definition: queryDigest, Rule: rule}.Entries()
+	entries := copytable.Header{QueryDigest: queryDigest, Rule: rule}.Entries()
 	maps.Insert(entries, proofs.Buckets(copytable.ProofsPrefix))
 	return versionWith(entries)
 }
@@ -46,7 +46,7 @@ func versionWith(entries map[string]string) tableVersion {
 // TestWithCache_Allocations ensures that a cache saves nearly all allocations of a lookup.
 func TestWithCache_Allocations(t *testing.T) {
 	key := []byte("zoe@example.com")
-	cached := fallback.Copy{Table: "boxes", Definition: queryDigest}.WithCache()
+	cached := fallback.Copy{RaftTable: "boxes", QueryDigest: queryDigest}.WithCache()
 	version := emptyCopy(&copytable.Rule{Separators: "@"})
 	if got := testing.AllocsPerRun(100, func() { cached.Lookup(version, key) }); got > 2 {
 		t.Errorf("a lookup makes %v allocations, want at most 2", got)
@@ -56,7 +56,7 @@ func TestWithCache_Allocations(t *testing.T) {
 // TestWithCache_ConcurrentVersions ensures that a lookup never uses a rule that was cached for another version of the table.
 func TestWithCache_ConcurrentVersions(t *testing.T) {
 	key := []byte("zoe@example.com")
-	cached := fallback.Copy{Table: "boxes", Definition: queryDigest}.WithCache()
+	cached := fallback.Copy{RaftTable: "boxes", QueryDigest: queryDigest}.WithCache()
 
 	// The versions differ only in their rules. One with a doubt forbids applying the answer for unknown users to zoe, so her lookup fails.
 	certain := emptyCopy(&copytable.Rule{Separators: "@"})
@@ -100,7 +100,7 @@ func copyWithCatchAll() tableVersion {
 	}
 	words := list.Set()
 
-	entries := copytable.Header{Definition: queryDigest, Rule: rule}.Entries()
+	entries := copytable.Header{QueryDigest: queryDigest, Rule: rule}.Entries()
 	var proofs copytable.Set
 	for key, value := range map[string]string{"ann@example.com": "ann@example.net", "zoe@example.com": "all@example.net"} {
 		probe := rule.ProbeFor(key, words)
@@ -116,7 +116,7 @@ func copyWithCatchAll() tableVersion {
 // TestCopy_EntryWaits ensures that an entry whose lookup fails is never taken for an absent one. Without the bucket that has the word
 // "ann", for example, she would get the catch-all.
 func TestCopy_EntryWaits(t *testing.T) {
-	cached := fallback.Copy{Table: "aliases", Definition: queryDigest}.WithCache()
+	cached := fallback.Copy{RaftTable: "aliases", QueryDigest: queryDigest}.WithCache()
 	version := copyWithCatchAll()
 	key := []byte("ann@example.com")
 	want := fallback.Answer{Found: true, Value: "ann@example.net"}
@@ -133,9 +133,9 @@ func TestCopy_EntryWaits(t *testing.T) {
 
 // TestCopy_HeaderWaits ensures that a copy does not pass for finished while the entry that says otherwise cannot be read.
 func TestCopy_HeaderWaits(t *testing.T) {
-	header := copytable.Header{Definition: queryDigest, Rule: &copytable.Rule{}, Incomplete: copytable.Unfinished}
+	header := copytable.Header{QueryDigest: queryDigest, Rule: &copytable.Rule{}, Incomplete: copytable.Unfinished}
 	version := waitingVersion{tableVersion: versionWith(header.Entries()), waitingKey: "{incomplete}"}
-	state := fallback.Copy{Definition: queryDigest}.State(version)
+	state := fallback.Copy{QueryDigest: queryDigest}.State(version)
 	if state != (fallback.State{}) {
 		t.Errorf("got %+v", state)
 	}

@@ -19,7 +19,7 @@ type Original struct {
 
 // StandIn describes the raft table of the original as a Copy, for the code that treats both alike. That Copy has no answers of its own.
 func (o Original) StandIn(raftTable string) Copy {
-	return Copy{Table: raftTable, Server: o.Server, IsEmptied: o.IsEmptied, IsShareable: o.IsShareable}
+	return Copy{RaftTable: raftTable, Server: o.Server, IsEmptied: o.IsEmptied, IsShareable: o.IsShareable}
 }
 
 // Originals are the originals of a relay, by the names of their raft tables. They must not change once they are in use.

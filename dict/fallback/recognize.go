@@ -13,7 +13,7 @@ import (
 const (
 	nameMarker        = "fallback."
 	nameDigestLen     = 6  // hexadecimal digits at the end of a generated name
-	minDefinitionLen  = 16 // hexadecimal digits of copytable.Header.Definition
+	minQueryDigestLen = 16 // hexadecimal digits of copytable.Header.QueryDigest
 	hexadecimalDigits = "0123456789abcdef"
 )
 
@@ -23,8 +23,8 @@ func IsCopy(name string, item func(key []byte) dict.Item) bool {
 	if isGeneratedName(name) {
 		return true
 	}
-	definition := item([]byte(copytable.DefinitionKey)).Permanent.Value
-	return len(definition) >= minDefinitionLen && isHexadecimal(string(definition))
+	digest := item([]byte(copytable.QueryDigestKey)).Permanent.Value
+	return len(digest) >= minQueryDigestLen && isHexadecimal(string(digest))
 }
 
 // isGeneratedName does not accept fallback.transport, which an operator may well have chosen for an ordinary table.

@@ -82,8 +82,8 @@ func (s Source) FallbackCopy(table string) (fallback.Copy, error) {
 		return fallback.Copy{}, configError(err)
 	}
 	return fallback.Copy{
-		Table:       table,
-		Definition:  query.Definition,
+		RaftTable:   table,
+		QueryDigest: query.Definition,
 		Server:      reader.Digest(opened.Driver.Traits().Type, opened.PublicHosts()),
 		IsShareable: lookup.IsRepeatable && !query.HasSecretValues && !s.lacksEdit(),
 	}, nil

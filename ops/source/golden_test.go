@@ -52,7 +52,7 @@ func describeIdentities(t *testing.T, table dict.Name, text string) string {
 		t.Fatal(err)
 	}
 	return fmt.Sprintf("  source %s\n  copy %s\n  server %s\n  login %s\n  database %s\n",
-		definition, copied.Definition, copied.Server, fallback.Login(), fallback.Database())
+		definition, copied.QueryDigest, copied.Server, fallback.Login(), fallback.Database())
 }
 
 // parseWithText returns a source whose file has the given text.

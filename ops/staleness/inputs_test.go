@@ -17,7 +17,7 @@ func TestPlans_HasSameInputs(t *testing.T) {
 		{next: plans{clients: []string{"/etc/postfix"}}, want: true},
 		{next: plans{policy: Reject}},
 		{next: plans{mirrors: map[string]string{"hash:/m": "t"}}},
-		{next: plans{fallbacks: fallback.Copies{"mysql:/q": {Table: "t"}}}},
+		{next: plans{fallbacks: fallback.Copies{"mysql:/q": {RaftTable: "t"}}}},
 		{next: plans{patternTables: []string{"t"}}},
 	} {
 		if got := test.next.hasSameInputs(&plans{}); got != test.want {

@@ -141,7 +141,7 @@ func (s *hostingSite) endDisputes(query int, values map[string]string) {
 	described, err := from.FallbackCopy(fmt.Sprint("copy", query))
 	kit.Must(s.t, err)
 	stored := storedCopy{}
-	kit.Must(s.t, s.agents[0].Admin(testkit.Patience).Entries(s.t.Context(), described.Table, nil, stored.add))
+	kit.Must(s.t, s.agents[0].Admin(testkit.Patience).Entries(s.t.Context(), described.RaftTable, nil, stored.add))
 
 	client := s.relays[0].Proxymap("proxymap")
 	client.TableKind = dict.Fixed

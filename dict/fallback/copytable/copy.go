@@ -70,12 +70,12 @@ func (c *Copy) readRule() (*Rule, error) {
 	return c.rule, c.ruleErr
 }
 
-// HasDefinition reports whether the copy was filled for the query with a given digest.
-func (c *Copy) HasDefinition(definition string) bool {
-	return definition != "" && string(c.value(DefinitionKey)) == definition
+// HasQueryDigest reports whether the copy was filled for the query with a given digest.
+func (c *Copy) HasQueryDigest(digest string) bool {
+	return digest != "" && string(c.value(QueryDigestKey)) == digest
 }
 
-// Header reads the header. A copy whose rule cannot be read has no definition, and so answers for no query.
+// Header reads the header. A copy whose rule cannot be read has no query digest, and so answers for no query.
 func (c *Copy) Header() Header {
 	rule, err := c.readRule()
 	header := Header{
@@ -85,7 +85,7 @@ func (c *Copy) Header() Header {
 		Witnesses:  c.text(witnessesKey),
 	}
 	if err == nil {
-		header.Definition = c.text(DefinitionKey)
+		header.QueryDigest = c.text(QueryDigestKey)
 	}
 	return header
 }

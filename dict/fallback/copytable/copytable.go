@@ -26,7 +26,7 @@ import (
 	"time"
 )
 
-// Version is a part of each Header.Definition. A release that changes the meaning of existing entries must change it.
+// Version is a part of each Header.QueryDigest. A release that changes the meaning of existing entries must change it.
 const Version = "1"
 
 // A Status is one of the three outcomes of a lookup.
@@ -85,22 +85,27 @@ func IsPositive(stored string) bool {
 
 // Agrees reports whether two answers are equal, apart from the order of their values. A server may vary that between lookups.
 func (a Answer) Agrees(other Answer) bool {
-	if a == other {
+	return a.Status == other.Status && SameValues(a.Value, other.Value)
+}
+
+// SameValues reports whether two comma-separated lists have the same values, in any order.
+func SameValues(a, b string) bool {
+	if a == b {
 		return true
 	}
-	if a.Status != other.Status || len(a.Value) != len(other.Value) {
+	if len(a) != len(b) {
 		return false
 	}
-	return slices.Equal(slices.Sorted(strings.SplitSeq(a.Value, ",")), slices.Sorted(strings.SplitSeq(other.Value, ",")))
+	return slices.Equal(slices.Sorted(strings.SplitSeq(a, ",")), slices.Sorted(strings.SplitSeq(b, ",")))
 }
 
 // A Header says how to read the entries of a copy.
 type Header struct {
-	Definition string // the digest of the query; empty in a table that is not a copy
-	Rule       *Rule  // nil if none is stored; see withoutrule.go
-	Incomplete string // Unfinished, or else Rule.Doubt
-	ControlKey string // a key for which Postfix has to contact the server
-	Witnesses  string // keys that have proved the templates wrong, separated by spaces
+	QueryDigest string // empty in a table that is not a copy
+	Rule        *Rule  // nil if none is stored; see withoutrule.go
+	Incomplete  string // Unfinished, or else Rule.Doubt
+	ControlKey  string // a key for which Postfix has to contact the server
+	Witnesses   string // keys that have proved the templates wrong, separated by spaces
 }
 
 // Unfinished is the value of Header.Incomplete until all probes have been asked once.
@@ -108,7 +113,7 @@ const Unfinished = "it is still being filled"
 
 // The keys of the header. No lookup can find them, because keys with braces have no answer.
 const (
-	DefinitionKey   = "{definition}" // also marks a table as a copy; see fallback.IsCopy
+	QueryDigestKey  = "{definition}" // also marks a table as a copy; see fallback.IsCopy
 	ruleKey         = "{rule}"
 	incompleteKey   = "{incomplete}"
 	controlEntryKey = "{control}"
@@ -121,7 +126,7 @@ const (
 func (h Header) Entries() map[string]string {
 	rule, _ := json.Marshal(h.Rule) // It cannot fail for this type.
 	return map[string]string{
-		DefinitionKey:   h.Definition,
+		QueryDigestKey:  h.QueryDigest,
 		ruleKey:         string(rule),
 		incompleteKey:   h.Incomplete,
 		controlEntryKey: h.ControlKey,

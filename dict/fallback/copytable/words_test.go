@@ -78,7 +78,7 @@ func TestCopy_SharpSWithoutRule(t *testing.T) {
 func TestCopy_Lookup(t *testing.T) {
 	rule := &copytable.Rule{}
 	words := wordsOf(rule, "ann@example.com", "bob@example.com")
-	entries := copytable.Header{Definition: "q", Rule: rule}.Entries()
+	entries := copytable.Header{QueryDigest: "q", Rule: rule}.Entries()
 	entries["ann@example.com"] = "OK box"
 	maps.Insert(entries, words.Buckets(copytable.WordsPrefix))
 	maps.Insert(entries, copytable.Set{rule.ProbeFor("ann@example.com", words).Proof("OK box")}.Buckets(copytable.ProofsPrefix))
@@ -114,7 +114,7 @@ func TestCopy_Reuse(t *testing.T) {
 	const key = "zoe@example.com"
 	rule := &copytable.Rule{Separators: "@"}
 	words := wordsOf(rule, "ann@example.com")
-	texts := copytable.Header{Definition: "q", Rule: rule}.Entries()
+	texts := copytable.Header{QueryDigest: "q", Rule: rule}.Entries()
 	maps.Insert(texts, words.Buckets(copytable.WordsPrefix))
 	maps.Insert(texts, copytable.Set{rule.ProbeFor(key, words).Proof("NOKEY")}.Buckets(copytable.ProofsPrefix))
 	entries := map[string][]byte{}

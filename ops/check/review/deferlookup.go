@@ -38,7 +38,7 @@ func (r *Reviewer) serverTablesByRaftTable() map[string]string {
 		serverTables[raftTable] = migratedFrom.Name
 	}
 	for serverTable, fallbackCopy := range fallbacks.Copies() {
-		serverTables[fallbackCopy.Table] = serverTable
+		serverTables[fallbackCopy.RaftTable] = serverTable
 	}
 	return serverTables
 }

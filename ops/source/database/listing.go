@@ -33,7 +33,7 @@ func (m *Manager) listerOf(instance *mta.Instance) dependency.Lister {
 		copies := m.keeper.Copies()
 		if fallbackCopy, hasCopy := copies[table]; hasCopy {
 			decoded := copies.Resolving(state) // A fallback copy stores the server's answers in an encoded form.
-			return mta.Listing{Type: dict.TypeHash, Entries: decoded.Entries(fallbackCopy.Table)}, true
+			return mta.Listing{Type: dict.TypeHash, Entries: decoded.Entries(fallbackCopy.RaftTable)}, true
 		}
 		return listSourceFile(instance, table)
 	}

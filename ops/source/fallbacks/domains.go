@@ -36,7 +36,7 @@ func (k *Keeper) domainTables() map[string]deleteddomains.Table {
 		if usage.mayListDomains(nameInPostfix) {
 			table := k.currentVersionOf(fallbackCopy)
 			table.IsFallbackCopy = true
-			tables[fallbackCopy.Table] = table
+			tables[fallbackCopy.RaftTable] = table
 		}
 	}
 	return tables
@@ -45,7 +45,7 @@ func (k *Keeper) domainTables() map[string]deleteddomains.Table {
 // currentVersionOf returns the entries of a raft table that stands in for a server, and the time of that server's last answer.
 func (k *Keeper) currentVersionOf(standIn fallback.Copy) deleteddomains.Table {
 	table := deleteddomains.Table{LastServerAnswer: k.parts.Proxy.UseOf(standIn).LastServerAnswer}
-	if stored, exists := k.parts.Node.FSM().State().Table(standIn.Table); exists {
+	if stored, exists := k.parts.Node.FSM().State().Table(standIn.RaftTable); exists {
 		table.Entries = stored.Permanent()
 	}
 	return table

@@ -36,9 +36,9 @@ const refreshInterval = time.Second
 type Keeper struct {
 	parts          *Parts     // nil until Attach
 	failedLookups  eventTimes // when one of the agent's own lookups has failed, by fallback.Copy.Server
-	recoveries     eventTimes // when the server showed no sign of failure, by fallback.Copy.Table
-	readerFailures eventTimes // when the reader was seen failing, by fallback.Copy.Table
-	readerOutages  eventTimes // when the reader was first seen failing, by fallback.Copy.Table; only while it does
+	recoveries     eventTimes // when the server showed no sign of failure, by fallback.Copy.RaftTable
+	readerFailures eventTimes // when the reader was seen failing, by fallback.Copy.RaftTable
+	readerOutages  eventTimes // when the reader was first seen failing, by fallback.Copy.RaftTable; only while it does
 	targets        targetCache
 	forced         forcedKeyCache
 	deletedDomains *deleteddomains.Tracker
@@ -118,10 +118,10 @@ func (k *Keeper) Refresh() {
 		described, err := k.descriptions.describe(table, from)
 		if err != nil {
 			described = previous.copies[name]
-			described.Table = table
+			described.RaftTable = table
 			described.IsShareable = false // The query may have changed.
 		}
-		described.Definition = cmp.Or(k.rejectedDefinition(table), described.Definition)
+		described.QueryDigest = cmp.Or(k.rejectedDefinition(table), described.QueryDigest)
 		next.disputes[table] = previous.disputes[table]
 		if next.disputes[table] == nil {
 			next.disputes[table] = newDisputes()
@@ -148,7 +148,7 @@ func (k *Keeper) rejectedDefinition(raftTable string) string {
 		return ""
 	}
 	described, _ := k.descriptions.describe(raftTable, edited) // A file that cannot be parsed has no query that could differ.
-	return described.Definition
+	return described.QueryDigest
 }
 
 // Copies implements proxy.Config.Catalog.
@@ -168,7 +168,7 @@ func (k *Keeper) Rule(instance string) *stale.Rule {
 
 // IsContradicted implements proxy.Config.Catalog.
 func (k *Keeper) IsContradicted(c fallback.Copy, key []byte, answer fallback.Answer) bool {
-	d := k.current.Load().disputes[c.Table]
+	d := k.current.Load().disputes[c.RaftTable]
 	return d != nil && d.has(key, verdict{isKnown: true, answer: answer})
 }
 
@@ -189,7 +189,7 @@ func (k *Keeper) CompareAnswers(c fallback.Copy, key []byte, live, copied fallba
 }
 
 func (k *Keeper) compareVerdict(c fallback.Copy, key []byte, live fallback.Answer, copied verdict) {
-	d := k.current.Load().disputes[c.Table]
+	d := k.current.Load().disputes[c.RaftTable]
 	switch {
 	case d == nil:
 	case copied.isKnown && copied.answer.Agrees(live), !copied.isKnown && !live.Found:
@@ -201,7 +201,7 @@ func (k *Keeper) compareVerdict(c fallback.Copy, key []byte, live fallback.Answe
 
 // verdictOf returns what a copy says about a key, even if it is distrusted. ok is false if the tables are unavailable.
 func (k *Keeper) verdictOf(c fallback.Copy, key []byte) (v verdict, ok bool) {
-	state, err := k.parts.Node.State(c.Table)
+	state, err := k.parts.Node.State(c.RaftTable)
 	if err != nil {
 		return verdict{}, false
 	}
@@ -212,7 +212,7 @@ func (k *Keeper) verdictOf(c fallback.Copy, key []byte) (v verdict, ok bool) {
 
 // review ends the disputes that a copy has settled, and passes the others on.
 func (k *Keeper) review(ctx context.Context, c fallback.Copy) {
-	d := k.current.Load().disputes[c.Table]
+	d := k.current.Load().disputes[c.RaftTable]
 	if d == nil {
 		return
 	}
@@ -232,7 +232,7 @@ func (k *Keeper) withhold(ctx context.Context, c fallback.Copy, d *disputes) {
 		return
 	}
 	// After an error, the disputes remain, and the next review tries again.
-	if err := k.parts.Readers.WithholdAnswers(ctx, c.Table, keys); err == nil {
+	if err := k.parts.Readers.WithholdAnswers(ctx, c.RaftTable, keys); err == nil {
 		d.addWithheld(len(keys))
 	}
 }
@@ -254,7 +254,7 @@ func (k *Keeper) report(ctx context.Context, c fallback.Copy, d *disputes) {
 		return
 	}
 	// After an error, the keys are sent again. The status already shows that the reader is unreachable.
-	if syncs, err := k.parts.Readers.ReportToReader(ctx, c.Table, keys); err == nil {
+	if syncs, err := k.parts.Readers.ReportToReader(ctx, c.RaftTable, keys); err == nil {
 		d.recordReport(keys, syncs)
 	}
 }

@@ -112,7 +112,7 @@ func withKeeper(t *testing.T, test func(*fallbacks.Keeper, *cluster)) {
 		c.logins = &parts.logins
 		keeper := newKeeper(parts)
 		keeper.Refresh()
-		c.set("{definition}", keeper.Copies()[table].Definition)
+		c.set("{definition}", keeper.Copies()[table].QueryDigest)
 
 		ctx, stop := context.WithCancel(t.Context())
 		var running sync.WaitGroup
@@ -126,7 +126,7 @@ func withKeeper(t *testing.T, test func(*fallbacks.Keeper, *cluster)) {
 // findLive reports, as package proxy does, that the server has found a key.
 func findLive(keeper *fallbacks.Keeper, key string) {
 	c := keeper.Copies()[table]
-	state, _ := keeper.State(c.Table) // That of withKeeper never fails.
+	state, _ := keeper.State(c.RaftTable) // That of withKeeper never fails.
 	copied, err := c.Lookup(state, []byte(key))
 	keeper.CompareAnswers(c, []byte(key), fallback.Answer{Found: true, Value: "1"}, copied, err)
 }

@@ -21,8 +21,8 @@ const avoidPause = time.Minute
 // MustAvoid reports whether the agent's own lookups must leave the server of a table alone. Like Postfix, they also avoid an emptied table.
 func (k *Keeper) MustAvoid(table string) bool {
 	standIn := k.standInOf(table)
-	_, isRefusedToAgent := k.parts.Logins.RefusedSince(standIn.Table)
-	mayBeRefused := isRefusedToAgent || k.parts.Readers.IsLoginRefused(standIn.Table)
+	_, isRefusedToAgent := k.parts.Logins.RefusedSince(standIn.RaftTable)
+	mayBeRefused := isRefusedToAgent || k.parts.Readers.IsLoginRefused(standIn.RaftTable)
 	return standIn.IsEmptied || k.isPaused(standIn.Server) || mayBeRefused
 }
 
@@ -37,8 +37,8 @@ func (k *Keeper) NoteFailure(table string) {
 
 	// Run samples the reader only once a second. This sample lets isPaused also see a recovery that comes before the next one.
 	for _, standIn := range k.standIns() {
-		if k.parts.Readers.IsReaderFailing(standIn.Table) {
-			k.readerFailures.record(standIn.Table)
+		if k.parts.Readers.IsReaderFailing(standIn.RaftTable) {
+			k.readerFailures.record(standIn.RaftTable)
 		}
 	}
 }
@@ -51,8 +51,8 @@ func (k *Keeper) isPaused(server string) bool {
 		return false
 	}
 	hasRecovered := func(standIn fallback.Copy) bool {
-		hasFailedToo := standIn.Server == server && !k.readerFailures.last(standIn.Table).Before(lookupFailed)
-		return hasFailedToo && !k.parts.Readers.IsReaderFailing(standIn.Table)
+		hasFailedToo := standIn.Server == server && !k.readerFailures.last(standIn.RaftTable).Before(lookupFailed)
+		return hasFailedToo && !k.parts.Readers.IsReaderFailing(standIn.RaftTable)
 	}
 	return !slices.ContainsFunc(k.standIns(), hasRecovered)
 }

@@ -61,7 +61,7 @@ func (k *Keeper) standIns() []fallback.Copy {
 func (k *Keeper) ServerTables() map[string]string {
 	tables := map[string]string{}
 	for name, c := range k.Copies() {
-		tables[c.Table] = name
+		tables[c.RaftTable] = name
 	}
 	for raftTable, original := range k.Originals() {
 		tables[raftTable] = original.Name

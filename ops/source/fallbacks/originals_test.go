@@ -58,7 +58,7 @@ func keeperOfOriginals(t *testing.T, db *atomic.Pointer[databaseState]) *fallbac
 		hasMirror:       func(table string) bool { return stateOf(table).hasMirror },
 		isEmptied:       func(table string) bool { return stateOf(table).isEmptied },
 		isReaderFailing: func(table string) bool { return stateOf(table).isReaderFailing },
-		useOf:           func(c fallback.Copy) proxy.CopyUse { return stateOf(c.Table).use },
+		useOf:           func(c fallback.Copy) proxy.CopyUse { return stateOf(c.RaftTable).use },
 	})
 	keeper.Refresh()
 	return keeper

@@ -14,27 +14,27 @@ const recentUse = time.Minute
 
 // watchServer records the present state of the server of a copy.
 func (k *Keeper) watchServer(c fallback.Copy) {
-	if k.parts.Readers.IsReaderFailing(c.Table) {
-		k.readerFailures.record(c.Table)
-		if k.readerOutages.last(c.Table).IsZero() {
-			k.readerOutages.record(c.Table)
+	if k.parts.Readers.IsReaderFailing(c.RaftTable) {
+		k.readerFailures.record(c.RaftTable)
+		if k.readerOutages.last(c.RaftTable).IsZero() {
+			k.readerOutages.record(c.RaftTable)
 		}
 	} else {
-		k.readerOutages.forget(c.Table)
+		k.readerOutages.forget(c.RaftTable)
 	}
 	if k.seemsToWork(c) {
-		k.recoveries.record(c.Table)
+		k.recoveries.record(c.RaftTable)
 	}
 }
 
 // seemsToWork reports whether the reader of a copy works, and no recent lookup has needed the copy. A lookup from before the reader's
 // recovery does not count.
 func (k *Keeper) seemsToWork(c fallback.Copy) bool {
-	if k.parts.Readers.IsReaderFailing(c.Table) {
+	if k.parts.Readers.IsReaderFailing(c.RaftTable) {
 		return false
 	}
 	lastUsed := k.parts.Proxy.UseOf(c).LastUsed
-	return time.Since(lastUsed) >= recentUse || lastUsed.Before(k.readerFailures.last(c.Table))
+	return time.Since(lastUsed) >= recentUse || lastUsed.Before(k.readerFailures.last(c.RaftTable))
 }
 
 // IsInOutage reports whether Postfix's last lookup in an SQL or LDAP table has failed, and nothing shows that the server has recovered.
@@ -46,7 +46,7 @@ func (k *Keeper) IsInOutage(table string) bool {
 // outageOf returns the start of the outage in which the last lookup has failed, unless the server has recovered since that lookup.
 func (k *Keeper) outageOf(c fallback.Copy) (start time.Time, isOngoing bool) {
 	use := k.parts.Proxy.UseOf(c)
-	recovered := k.recoveries.last(c.Table)
+	recovered := k.recoveries.last(c.RaftTable)
 	switch {
 	case use.FailingSince.IsZero() || k.seemsToWork(c):
 		return time.Time{}, false

@@ -36,12 +36,12 @@ func (k *Keeper) IsLoginRefused(raftTable string) bool {
 
 // IsAnyLoginRefused reports whether a server refuses the login of any of Postfix's tables, so that no copy of those tables would answer.
 func (k *Keeper) IsAnyLoginRefused() bool {
-	return slices.ContainsFunc(k.standIns(), func(standIn fallback.Copy) bool { return k.isRefusalInForce(standIn.Table) })
+	return slices.ContainsFunc(k.standIns(), func(standIn fallback.Copy) bool { return k.isRefusalInForce(standIn.RaftTable) })
 }
 
 // IsRefusedFor reports whether the server of a table such as mysql:/etc/postfix/alias.cf refuses its login, so that no copy would answer.
 func (k *Keeper) IsRefusedFor(table string) bool {
-	raftTable := k.standInOf(table).Table
+	raftTable := k.standInOf(table).RaftTable
 	return raftTable != "" && k.isRefusalInForce(raftTable)
 }
 
@@ -65,7 +65,7 @@ func (k *Keeper) lastAnswerWithLoginOf(raftTable string) time.Time {
 	var latest time.Time
 	for _, standIn := range k.standIns() {
 		answeredAt := k.parts.Proxy.UseOf(standIn).LastAnswer
-		if slices.Contains(sameLogin, standIn.Table) && answeredAt.After(latest) {
+		if slices.Contains(sameLogin, standIn.RaftTable) && answeredAt.After(latest) {
 			latest = answeredAt
 		}
 	}
@@ -97,7 +97,7 @@ func (k *Keeper) refusalWarnings() []api.Warning {
 	slices.Sort(tables)
 
 	for _, table := range tables {
-		raftTable := k.standInOf(table).Table
+		raftTable := k.standInOf(table).RaftTable
 		if !k.isRefusalInForce(raftTable) {
 			continue
 		}

@@ -69,7 +69,7 @@ func TestRefusal_EndsWithAnswer(t *testing.T) {
 			"same-login":  sourceOnHost(t, "mysql:/aliases.cf", "db.test"),
 			"other-login": sourceOnHost(t, "mysql:/sasl.cf", "db.test"),
 		})
-		parts.useOf = func(c fallback.Copy) proxy.CopyUse { return proxy.CopyUse{LastAnswer: answeredAt[c.Table]} }
+		parts.useOf = func(c fallback.Copy) proxy.CopyUse { return proxy.CopyUse{LastAnswer: answeredAt[c.RaftTable]} }
 		parts.logins.sharedWith = []string{"same-login"}
 		keeper := newKeeper(parts)
 		keeper.Refresh()

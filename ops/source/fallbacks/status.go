@@ -19,14 +19,14 @@ func (k *Keeper) States() []api.FallbackState {
 		use := k.parts.Proxy.UseOf(c)
 		state := api.FallbackState{
 			Table:        name,
-			Copy:         c.Table,
+			Copy:         c.RaftTable,
 			Distrusted:   c.IsDistrusted,
 			Behind:       use.IsBehind,
 			FailingSince: use.FailingSince,
 			Answered:     use.Answered,
 			Deferred:     use.Deferred,
 		}
-		if tables, err := k.parts.Node.State(c.Table); err == nil {
+		if tables, err := k.parts.Node.State(c.RaftTable); err == nil {
 			stored := c.State(tables)
 			state.Ready = stored.IsFinished
 			state.Incomplete = stored.Incomplete
@@ -43,7 +43,7 @@ func (k *Keeper) States() []api.FallbackState {
 func (k *Keeper) TableUses(node, raftTable string) []api.TableUse {
 	for _, c := range k.Copies() {
 		use := k.parts.Proxy.UseOf(c)
-		if c.Table != raftTable || use.FailingSince.IsZero() || use.LastUsed.IsZero() {
+		if c.RaftTable != raftTable || use.FailingSince.IsZero() || use.LastUsed.IsZero() {
 			continue
 		}
 		return []api.TableUse{{

@@ -16,7 +16,7 @@ import (
 // the table's fallback copy, which the methods here read. They implement mta.Copies. Whether Postfix would get such an answer is for the
 // proxymap server to say; see Predict.
 //
-// A table is named as in Postfix, for example mysql:/etc/postfix/alias.cf. Copy.Table is the raft table that holds its copy.
+// A table is named as in Postfix, for example mysql:/etc/postfix/alias.cf. Copy.RaftTable holds its copy.
 
 const (
 	// correctionTimeout leaves time for a report to the reader, and for two of its usual syncs.
@@ -36,13 +36,13 @@ func (k *Keeper) IsSuspect(table string) bool {
 }
 
 func (k *Keeper) isFailing(c fallback.Copy) bool {
-	return k.parts.Readers.IsReaderFailing(c.Table) || !k.parts.Proxy.UseOf(c).FailingSince.IsZero()
+	return k.parts.Readers.IsReaderFailing(c.RaftTable) || !k.parts.Proxy.UseOf(c).FailingSince.IsZero()
 }
 
 // Lookup returns the answer of a table's copy. It fails if the copy is unavailable, or if the server has contradicted that answer.
 func (k *Keeper) Lookup(table string, key []byte) (fallback.Answer, error) {
 	c := k.Copies()[table]
-	state, err := k.parts.Node.State(c.Table)
+	state, err := k.parts.Node.State(c.RaftTable)
 	if err != nil {
 		return fallback.Answer{}, err
 	}

@@ -134,7 +134,7 @@ func (b *batch) storesAnyKey(src *trackedSource) bool {
 	name := src.table.Table
 	copies := fallback.Copies{}
 	if src.table.Source.IsFallback() {
-		copies[name] = fallback.Copy{Table: name} // Resolving then leaves out the entries that are no answers.
+		copies[name] = fallback.Copy{RaftTable: name} // Resolving then leaves out the entries that are no answers.
 	}
 	return hasAny(copies.Resolving(b.state).Entries(name))
 }

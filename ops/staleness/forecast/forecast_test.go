@@ -87,7 +87,7 @@ func forecastWithServices(t *testing.T, settings, services string) forecast.Fore
 	}
 	instance := stalerule.Instance{Setup: setup, ReadFile: os.ReadFile}
 	plan := stalerule.Derive(instance)
-	plan.AddFallbacks(instance, fallback.Copies{"mysql:/copied.cf": {Table: "copy"}})
+	plan.AddFallbacks(instance, fallback.Copies{"mysql:/copied.cf": {RaftTable: "copy"}})
 	return forecast.Make(setup, plan, content)
 }
 

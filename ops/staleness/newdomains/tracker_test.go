@@ -134,7 +134,7 @@ func TestTracker_FallbackCopy(t *testing.T) {
 	copyWith := func(answers map[string]string) map[string]newdomains.Version {
 		answers["{definition}"] = "digest"
 		version := lists(t, dict.TypeHash, answers)[listName]
-		version.Copy = &fallback.Copy{Table: listName, Definition: "digest"}
+		version.Copy = &fallback.Copy{RaftTable: listName, QueryDigest: "digest"}
 		return map[string]newdomains.Version{listName: version}
 	}
 	tracker := newdomains.NewTracker(nil, copyWith(map[string]string{"a.test": fallback.NoAnswer, "b.test": "NOKEY"}))

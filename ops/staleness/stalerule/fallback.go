@@ -29,8 +29,8 @@ func (plan *Plan) AddFallbacks(instance Instance, fallbacks fallback.Copies) {
 	tableAliases := proxy.Aliases{}
 	isFallback := map[string]bool{} // by raft table
 	for name, fallbackCopy := range fallbacks {
-		tableAliases[name] = fallbackCopy.Table
-		isFallback[fallbackCopy.Table] = true
+		tableAliases[name] = fallbackCopy.RaftTable
+		isFallback[fallbackCopy.RaftTable] = true
 	}
 	maps.Copy(tableAliases, instance.Aliases) // A real table alias takes precedence.
 	instance.Aliases = tableAliases
@@ -45,7 +45,7 @@ func (plan *Plan) AddFallbacks(instance Instance, fallbacks fallback.Copies) {
 	plan.importAliasDomains(outagePlan)
 	for _, class := range plan.Classes {
 		for i, list := range class.Lists {
-			class.Lists[i].Copy = fallbacks[dict.TrimProxy(list.Table)].Table
+			class.Lists[i].Copy = fallbacks[dict.TrimProxy(list.Table)].RaftTable
 		}
 	}
 	plan.describeDomains()

@@ -18,7 +18,7 @@ func TestAddFallbacks(t *testing.T) {
 		}})
 		instance := stalerule.Instance{Config: config}
 		plan := stalerule.Derive(instance)
-		plan.AddFallbacks(instance, fallback.Copies{table: {Table: copyTable}})
+		plan.AddFallbacks(instance, fallback.Copies{table: {RaftTable: copyTable}})
 
 		if len(plan.Rule.Deciders) > 0 {
 			t.Errorf("%s: while the server works, the deciders are %v", recipients, plan.Rule.Deciders)

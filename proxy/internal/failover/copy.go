@@ -26,7 +26,7 @@ func (s *copyStandIn) IsUsable() bool {
 	if s.copy.IsDistrusted {
 		return false // The copy keeps differing from the server even after a sync, so it was filled from other data.
 	}
-	tables, err := s.session.site.Catalog.State(s.copy.Table)
+	tables, err := s.session.site.Catalog.State(s.copy.RaftTable)
 	if err != nil {
 		return false
 	}
@@ -45,7 +45,7 @@ func (s *copyStandIn) Key(lookup *wire.Request) []byte {
 
 // Find implements StandIn. It never blocks.
 func (s *copyStandIn) Find(lookup *wire.Request, _ nonblock.Mode) (value []byte, found bool, err error) {
-	tables, err := s.session.site.Catalog.State(s.copy.Table)
+	tables, err := s.session.site.Catalog.State(s.copy.RaftTable)
 	if err != nil {
 		return nil, false, fmt.Errorf("%w: %w", errCopyUnavailable, err)
 	}

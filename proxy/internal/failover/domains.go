@@ -57,7 +57,7 @@ func (d domainServers) ConfirmsAbsence(raftTable string, domain []byte) bool {
 // lookUp looks up a domain through the circuit breaker of its table. It may become a trial (trial.go): on a quiet relay, smtpd(8) has
 // cached the class of the address, so no other lookup would notice that the server is back.
 func (d domainServers) lookUp(table serverTable, domain []byte) (wire.Reply, error) {
-	route, trial := table.server.breaker.Admit(table.config.Table)
+	route, trial := table.server.breaker.Admit(table.config.RaftTable)
 	switch route {
 	case breaker.ToServer:
 		return d.session.lookUpOnServer(d.ctx, table, d.deferLookup, domain)
@@ -78,7 +78,7 @@ func (d domainServers) lookUp(table serverTable, domain []byte) (wire.Reply, err
 func (s *Session) findServerTable(raftTable string) (t serverTable, ok bool) {
 	// Either main.cf names the server's table, and the raft table is its fallback copy.
 	for name, fallbackCopy := range s.site.Catalog.Copies() {
-		if fallbackCopy.Table == raftTable && s.service.MayForward(name) {
+		if fallbackCopy.RaftTable == raftTable && s.service.MayForward(name) {
 			return s.site.newServerTable(name, fallbackCopy), true
 		}
 	}

@@ -64,7 +64,7 @@ func newFakeCatalog() *fakeCatalog {
 func (c *fakeCatalog) Copies() fallback.Copies {
 	copies := fallback.Copies{}
 	for _, name := range []string{"aliases", "boxes", "other"} {
-		copies["mysql:"+name] = fallback.Copy{Table: name, Definition: queryDigest, Server: "db", IsEmptied: c.isEmptied}
+		copies["mysql:"+name] = fallback.Copy{RaftTable: name, QueryDigest: queryDigest, Server: "db", IsEmptied: c.isEmptied}
 	}
 	return copies
 }

@@ -65,7 +65,7 @@ func (s *Session) checkForHang(ctx context.Context, t serverTable, slow *wire.Re
 	case ctx.Err() != nil:
 		// The slow lookup has ended meanwhile, so the unfinished check proves nothing.
 	default:
-		t.server.breaker.Record(t.config.Table, breaker.Hung)
+		t.server.breaker.Record(t.config.RaftTable, breaker.Hung)
 	}
 }
 

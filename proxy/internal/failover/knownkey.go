@@ -22,7 +22,7 @@ const maxKnownKeys = 64
 func (s *Site) nextKnownKey(t serverTable) []byte {
 	// Each failure advances by one key, and the first key follows the last. A table with the keys a, b and c is tested with a, b, c, a.
 	position := int(t.state.failedKnownKeys.Load() % maxKnownKeys)
-	keys := s.firstKnownKeys(t.config.Table, position+1)
+	keys := s.firstKnownKeys(t.config.RaftTable, position+1)
 	if len(keys) == 0 {
 		return nil
 	}

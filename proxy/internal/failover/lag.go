@@ -43,7 +43,7 @@ func (c answerClues) answerer() answerer {
 // reportAnswer reports the answer to a lookup in an SQL or LDAP table. It does not block, and does nothing while the copy is in sync.
 func (q *Query) reportAnswer(difference copylag.Difference) {
 	tracker := q.session.site.Lags
-	copyName := q.table.config.Table
+	copyName := q.table.config.RaftTable
 	if tracker == nil || !tracker.NeedsAnswers(copyName) {
 		return
 	}

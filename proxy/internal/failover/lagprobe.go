@@ -61,7 +61,7 @@ func (s *Session) probeIfDue(table serverTable, clientRequest *wire.Request, now
 	s.service.Go(func(ctx context.Context) {
 		defer probe.finish()
 		if s.isServerAnswering(ctx, table, &template) {
-			s.site.Lags.NoteAnswer(table.config.Table, time.Now(), copylag.NoDifference)
+			s.site.Lags.NoteAnswer(table.config.RaftTable, time.Now(), copylag.NoDifference)
 		}
 	})
 }

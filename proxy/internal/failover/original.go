@@ -20,7 +20,7 @@ func (c *missChecker) isAnsweredByServer(raftTable string) bool {
 		return false
 	}
 	// If the server has only just recovered, the stand-in may have answered an earlier lookup of the same search.
-	hasJustStoodIn := c.session.site.standInMisses.table(original.config.Table).isAfter(c.searchStart)
+	hasJustStoodIn := c.session.site.standInMisses.table(original.config.RaftTable).isAfter(c.searchStart)
 	return original.isHealthy() && !hasJustStoodIn
 }
 

@@ -86,8 +86,8 @@ func (s *Site) decideSimulated(lookup SimulatedLookup) action {
 		kind:         kind,
 		server:       failed,
 		isEmptied:    table.config.IsEmptied,
-		isBehind:     s.isBehind(table.config.Table),
-		isOverridden: kind == migratedTable && s.Catalog.IsOverridden(table.config.Table, key),
+		isBehind:     s.isBehind(table.config.RaftTable),
+		isOverridden: kind == migratedTable && s.Catalog.IsOverridden(table.config.RaftTable, key),
 	}
 	// A simulation does not try a login that may be refused, so only Postfix's own lookups show that it fails.
 	hasDeferredMail := table.state.stats.hasRefusedLoginSinceAnswer()
@@ -119,7 +119,7 @@ func (s *Site) checkSimulatedMiss(lookup SimulatedLookup, findTargets TargetFind
 	}
 	for _, raftTable := range decisive {
 		standsInFor := func(table string) bool {
-			return s.Catalog.Copies()[table].Table == raftTable || s.Catalog.Originals()[raftTable].Name == table
+			return s.Catalog.Copies()[table].RaftTable == raftTable || s.Catalog.Originals()[raftTable].Name == table
 		}
 		if slices.ContainsFunc(lookup.FailedTables, standsInFor) {
 			return fmt.Errorf("a fallback copy answers in place of its server; %w", stale.ErrUnknownRecipient)

@@ -187,7 +187,7 @@ func (q *Query) askStandIn() {
 	answer := reader.lookUp(q.request.Request)
 	q.fromStandIn = q.standInResult(answer.reply, answer.err)
 	q.facts.addStandInAnswer(answer)
-	q.facts.isBehind = q.session.site.isBehind(q.table.config.Table)
+	q.facts.isBehind = q.session.site.isBehind(q.table.config.RaftTable)
 }
 
 func (q *Query) useStandIn() Result {
@@ -195,7 +195,7 @@ func (q *Query) useStandIn() Result {
 	q.table.state.stats.recordCopyAnswer(q.request.Arrived)
 	if q.facts.standIn == notFound {
 		misses := &q.session.site.standInMisses
-		misses.record(misses.table(q.table.config.Table))
+		misses.record(misses.table(q.table.config.RaftTable))
 	}
 	return q.fromStandIn
 }

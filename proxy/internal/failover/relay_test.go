@@ -120,5 +120,5 @@ func (r *testRelay) want(table, key string, origin Origin) {
 }
 
 func (r *testRelay) useOf(table string) Use {
-	return r.site.UseOf(fallback.Copy{Table: table, Server: "db"})
+	return r.site.UseOf(fallback.Copy{RaftTable: table, Server: "db"})
 }

@@ -31,10 +31,10 @@ type Use struct {
 // UseOf returns how a stand-in has been used since the Site was created.
 func (s *Site) UseOf(standIn fallback.Copy) Use {
 	server := s.servers.get(standIn.Server)
-	use := s.stateOf(standIn.Table).stats.report()
-	use.FailingSince = server.breaker.OpenSince(standIn.Table)
+	use := s.stateOf(standIn.RaftTable).stats.report()
+	use.FailingSince = server.breaker.OpenSince(standIn.RaftTable)
 	use.LastServerAnswer = server.answeredAt()
-	use.IsBehind = s.isBehind(standIn.Table)
+	use.IsBehind = s.isBehind(standIn.RaftTable)
 	return use
 }
 

@@ -101,12 +101,12 @@ func (q *Query) pollServer(ctx context.Context) (wire.Reply, error) {
 // askThroughBreaker returns the reply to a lookup. It fails early if the server is known to fail or hang.
 func (q *Query) askThroughBreaker(ctx context.Context) (wire.Reply, error) {
 	site := q.session.site
-	if !q.standIn.IsUsable() || site.isBehind(q.table.config.Table) || site.isLoginRefused(q.table) {
+	if !q.standIn.IsUsable() || site.isBehind(q.table.config.RaftTable) || site.isLoginRefused(q.table) {
 		// The stand-in would not answer, so giving up early gains nothing. The server may only be slow, or accept the login again.
 		return q.forwardAndDiagnose(ctx)
 	}
 	for {
-		route, trial := q.table.server.breaker.Admit(q.table.config.Table)
+		route, trial := q.table.server.breaker.Admit(q.table.config.RaftTable)
 		switch route {
 		case breaker.ToFallback:
 			return wire.Reply{}, errServerFails
@@ -153,7 +153,7 @@ func (q *Query) forwardAndDiagnose(ctx context.Context) (wire.Reply, error) {
 	}
 	diagnosis := diagnose(status, time.Since(start))
 	q.hasReachedServer = diagnosis == breaker.Works
-	q.table.server.breaker.Record(q.table.config.Table, diagnosis)
+	q.table.server.breaker.Record(q.table.config.RaftTable, diagnosis)
 	return reply, err
 }
 

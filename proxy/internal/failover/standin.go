@@ -77,7 +77,7 @@ func (r standInReader) lookUp(lookup *wire.Request) standInAnswer {
 	} else {
 		answer.outcome = notFound
 		answer.reply = wire.Reply{Status: wire.NoKey}
-		answer.isDeletedDomain = r.catalog.IsDeletedDomain(r.description.Table, lookup.Key)
+		answer.isDeletedDomain = r.catalog.IsDeletedDomain(r.description.RaftTable, lookup.Key)
 	}
 	answer.contradiction = r.findContradiction(r.standIn.Key(lookup), answer.reply)
 	answer.isMissChecked = r.isKnownToRecipientRule()
@@ -116,5 +116,5 @@ func (r standInReader) isKnownToRecipientRule() bool {
 		return true // The rule covers every table in main.cf.
 	}
 	// Copies lists the other stand-ins that existed when the rule was derived. This one may have been configured since.
-	return slices.Contains(r.recipientRule.Copies, r.description.Table)
+	return slices.Contains(r.recipientRule.Copies, r.description.RaftTable)
 }

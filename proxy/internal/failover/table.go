@@ -43,7 +43,7 @@ func (s *Site) newServerTable(name string, standIn fallback.Copy) serverTable {
 	return serverTable{
 		name:   name,
 		config: standIn,
-		state:  s.stateOf(standIn.Table),
+		state:  s.stateOf(standIn.RaftTable),
 		server: s.servers.get(standIn.Server),
 	}
 }
@@ -61,17 +61,17 @@ func (s *Session) originalOf(raftTable string) (t serverTable, ok bool) {
 
 // isLoginRefused reports whether the server of a table is known to refuse Postfix's login.
 func (s *Site) isLoginRefused(t serverTable) bool {
-	return s.Catalog.IsLoginRefused(t.config.Table)
+	return s.Catalog.IsLoginRefused(t.config.RaftTable)
 }
 
 // isHealthy reports whether lookups can go to the server without precautions.
 func (t *serverTable) isHealthy() bool {
-	return !t.config.IsEmptied && t.server.breaker.IsClosed(t.config.Table)
+	return !t.config.IsEmptied && t.server.breaker.IsClosed(t.config.RaftTable)
 }
 
 // failingSince returns the zero time unless the table's last lookup has failed.
 func (t *serverTable) failingSince() time.Time {
-	return t.server.breaker.OpenSince(t.config.Table)
+	return t.server.breaker.OpenSince(t.config.RaftTable)
 }
 
 // recordServerAnswer records an answer that has certainly come from the server, and not from Postfix itself.
@@ -84,7 +84,7 @@ func (t *serverTable) recordServerAnswer(at time.Time) {
 func (s *Site) recordFailure(t serverTable, at time.Time) {
 	t.server.recordFailure()
 	if s.Lags != nil {
-		s.Lags.NoteFailure(t.config.Table, at)
+		s.Lags.NoteFailure(t.config.RaftTable, at)
 	}
 }
 

@@ -64,7 +64,7 @@ func (r *Relay) forecast(ctx context.Context) (forecast.Forecast, error) {
 	}
 	copies := fallback.Copies{}
 	for _, state := range status.Fallbacks {
-		copies[state.Table] = fallback.Copy{Table: state.Copy}
+		copies[state.Table] = fallback.Copy{RaftTable: state.Copy}
 	}
 	derived := stalerule.Derive(input)
 	derived.AddFallbacks(input, copies)

@@ -177,7 +177,7 @@ func (p *Plan) fallbackName(t *Table, from source.Source) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	digest := sha256.Sum256([]byte(described.Definition + described.Server + t.Name.Map))
+	digest := sha256.Sum256([]byte(described.QueryDigest + described.Server + t.Name.Map))
 	name := fmt.Sprintf("%s%.80s.%.3x", p.Options.Prefix+fallbackPrefix, candidateNames(t.Name)[0], digest)
 	return name, dict.CheckTableName(name)
 }

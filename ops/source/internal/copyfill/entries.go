@@ -27,7 +27,7 @@ type entries struct {
 func openEntries(stored Stored, query Query) *entries {
 	e := &entries{stored: stored, edits: map[string]string{}, buckets: map[string][]string{}}
 	e.previous = copytable.NewFromStrings(e.getStored).Header()
-	if e.previous.Definition == "" {
+	if e.previous.QueryDigest == "" {
 		e.stored = nil
 		return e
 	}
@@ -43,7 +43,7 @@ func openEntries(stored Stored, query Query) *entries {
 	}
 
 	rule := e.previous.Rule
-	if e.previous.Definition != query.Definition || rule == nil || query.HasSecretValues != rule.HasSecretValues {
+	if e.previous.QueryDigest != query.Definition || rule == nil || query.HasSecretValues != rule.HasSecretValues {
 		e.stored = nil
 		clear(e.buckets)
 	}
@@ -55,7 +55,7 @@ func (e *entries) startsAfresh() bool {
 }
 
 func (e *entries) isStoredCopyFinished() bool {
-	return e.previous.Definition != "" && e.previous.Incomplete != copytable.Unfinished
+	return e.previous.QueryDigest != "" && e.previous.Incomplete != copytable.Unfinished
 }
 
 func (e *entries) getStored(key string) string {

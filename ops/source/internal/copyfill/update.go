@@ -151,11 +151,11 @@ func (u *update) summarize(unasked []copytable.Probe, renewedSpan uint64) Result
 // storeHeader writes the entries that tell a lookup how to read the copy.
 func (u *update) storeHeader(result Result) {
 	header := copytable.Header{
-		Definition: u.job.Query.Definition,
-		Rule:       u.rule,
-		Incomplete: u.rule.Doubt,
-		ControlKey: u.job.Query.KeyForServerTest(),
-		Witnesses:  strings.Join(u.witnesses, " "),
+		QueryDigest: u.job.Query.Definition,
+		Rule:        u.rule,
+		Incomplete:  u.rule.Doubt,
+		ControlKey:  u.job.Query.KeyForServerTest(),
+		Witnesses:   strings.Join(u.witnesses, " "),
 	}
 	if !result.IsFinished {
 		header.Incomplete = copytable.Unfinished

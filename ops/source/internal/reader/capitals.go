@@ -159,7 +159,7 @@ func (a *attempt) lookUpInLowerCase(ctx context.Context, t *task, lookup conn.Lo
 			return "", err
 		}
 		// A collation may treat the keys alike, so that all of them find the same rows.
-		isRepeat := slices.ContainsFunc(answers, func(earlier string) bool { return haveSameValues(earlier, answer) })
+		isRepeat := slices.ContainsFunc(answers, func(earlier string) bool { return copytable.SameValues(earlier, answer) })
 		if answer != "" && !isRepeat {
 			answers = append(answers, answer)
 		}
@@ -172,17 +172,12 @@ func (e capitalizedEntry) dependsOnCase(asSpelled, inLowerCase string) bool {
 	if asSpelled == "" {
 		return false // The row has just been deleted, or the query converts the column to lower case.
 	}
-	if !haveSameValues(asSpelled, inLowerCase) {
+	if !copytable.SameValues(asSpelled, inLowerCase) {
 		return true
 	}
 	// Equal answers can still come from two rows, if Info@ and info@ both forward to ann@. Each lookup then returns ann@ once, whereas
 	// the entry contains it twice.
-	return haveSameValues(e.values, asSpelled+","+inLowerCase)
-}
-
-// haveSameValues compares two answers, and ignores the order of their values.
-func haveSameValues(a, b string) bool {
-	return copytable.Answer{Value: a}.Agrees(copytable.Answer{Value: b})
+	return copytable.SameValues(e.values, asSpelled+","+inLowerCase)
 }
 
 // lookUpInSource runs Postfix's query for a key, and returns the formatted result. That is empty if the server finds nothing.

@@ -118,7 +118,7 @@ func (s site) namesInRowsOf(table string) []string {
 // keysOf returns the first keys of a raft table, or of the fallback copy of a table. There are none for other tables.
 func (s site) keysOf(table string) []string {
 	copies := s.copies.Copies()
-	raftTable := cmp.Or(s.RaftTableBehind(table), copies[dict.TrimProxy(table)].Table)
+	raftTable := cmp.Or(s.RaftTableBehind(table), copies[dict.TrimProxy(table)].RaftTable)
 	var keys []string
 	for key := range copies.Resolving(s.state).Entries(raftTable) {
 		keys = append(keys, string(key))
