@@ -26,7 +26,7 @@ import (
 	"postraft/dict/fallback/copytable"
 )
 
-// The reasons why a copy has no answer. The caller prefixes them with the name of the Postfix table.
+// The reasons why a copy has no answer. In each text, "its" refers to the Postfix table.
 var (
 	errNotFilled  = fmt.Errorf("its fallback copy has not been filled for the query of this relay: %w", dict.ErrRetry)
 	errUnknownKey = fmt.Errorf("its fallback copy has no answer for this key: %w", dict.ErrRetry)

@@ -120,7 +120,7 @@ func TestCopy_LookupInvalidUTF8(t *testing.T) {
 	entries["ann@x"] = "OK \xff"
 	got, err := Copy{QueryDigest: "query"}.Lookup(entries, []byte("ann@x"))
 	if !errors.Is(err, dict.ErrRetry) {
-		t.Errorf("got %+v, %v", got, err)
+		t.Errorf("got %q, %v", got.Value, err)
 	}
 }
 
