@@ -143,6 +143,7 @@ func testConsoleUndoTheRest(t *testing.T) {
 	preview := r.send(200, "add 2, change 1", path, "text", "a@example.com a@x.org\nb@example.com b@x.org\nann@example.com c@x.org\n")
 	undo := undoLink(t, r.send(303, "Saved.", path, hidden(preview)...))
 	r.put("virtual", "b@example.com", "later@x.org")
+	r.shows(true, `action=".`+undo+`"`, "/changes")
 
 	offer := r.send(200, "Undo the rest", undo)
 	r.hasValue("virtual", "a@example.com", "a@x.org")
