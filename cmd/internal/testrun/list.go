@@ -14,8 +14,8 @@ import (
 	"strings"
 )
 
-// listLine matches the package and the test function at the start of a line. A slash begins the name of a subtest.
-var listLine = regexp.MustCompile(`^(\S+) ([^\s/:]+)[/:]`)
+// listLine matches the package and the test at the start of a line. The name of a subtest may contain colons, but no white space.
+var listLine = regexp.MustCompile(`^(\S+) (\S+): `)
 
 func writeList(path string, reasons map[testID]string) error {
 	var text strings.Builder
@@ -28,7 +28,7 @@ func writeList(path string, reasons map[testID]string) error {
 	return nil
 }
 
-// readList returns the test functions in a list. A subtest stands for its whole function, because it may depend on its siblings.
+// readList returns the tests and subtests in a list.
 func readList(path string) ([]testID, error) {
 	text, err := os.ReadFile(path)
 	if err != nil {
@@ -40,28 +40,49 @@ func readList(path string) ([]testID, error) {
 		if match == nil {
 			return nil, fmt.Errorf("%s: the line %q is not of the form PACKAGE TEST: REASON", path, line)
 		}
-		test := testID{Package: match[1], Test: match[2]}
-		if !slices.Contains(tests, test) {
-			tests = append(tests, test)
-		}
+		tests = append(tests, testID{Package: match[1], Test: match[2]})
 	}
 	return tests, nil
 }
 
-// argumentsFor returns the arguments that make "go test" run the given tests. The package with the most tests comes first, so that it
-// does not run alone at the end.
+// argumentsFor returns the arguments that make "go test" run the given tests. The package with the most test functions comes first, so
+// that it does not run alone at the end.
 func argumentsFor(tests []testID) []string {
-	var names []string
-	countByPackage := map[string]int{}
+	functionsByPackage := map[string][]string{}
 	for _, test := range tests {
-		names = append(names, test.Test)
-		countByPackage[test.Package]++
+		function, _, _ := strings.Cut(test.Test, "/")
+		if !slices.Contains(functionsByPackage[test.Package], function) {
+			functionsByPackage[test.Package] = append(functionsByPackage[test.Package], function)
+		}
 	}
 
-	packages := slices.Sorted(maps.Keys(countByPackage))
+	packages := slices.Sorted(maps.Keys(functionsByPackage))
 	slices.SortStableFunc(packages, func(a, b string) int {
-		return cmp.Compare(countByPackage[b], countByPackage[a])
+		return cmp.Compare(len(functionsByPackage[b]), len(functionsByPackage[a]))
 	})
-	pattern := "^(" + strings.Join(names, "|") + ")$"
-	return append([]string{"-run", pattern}, packages...)
+	return append([]string{"-run", patternFor(tests)}, packages...)
+}
+
+// patternFor returns a value for -run that selects the given tests, but not their siblings. It has one alternative for each parent:
+//
+//	^(TestA|TestB)$|^TestC$/^(seed=2|seed=3)$
+//
+// The go command takes one pattern for all packages, so a test also runs if it has the name of a listed test in another package.
+func patternFor(tests []testID) string {
+	namesByParent := map[string][]string{}
+	for _, test := range tests {
+		levels := strings.Split(regexp.QuoteMeta(test.Test), "/")
+		last := len(levels) - 1
+		parent := ""
+		for _, level := range levels[:last] {
+			parent += "^" + level + "$/"
+		}
+		namesByParent[parent] = append(namesByParent[parent], levels[last])
+	}
+
+	var alternatives []string
+	for _, parent := range slices.Sorted(maps.Keys(namesByParent)) {
+		alternatives = append(alternatives, parent+"^("+strings.Join(namesByParent[parent], "|")+")$")
+	}
+	return strings.Join(alternatives, "|")
 }

@@ -6,7 +6,8 @@
 //
 // A test skips itself if it is long, or needs root or a missing program. To ensure that such a test still runs, continuous integration
 // has two stages. The first lists the skipped tests in a file (-record). The second has everything that they need, runs them (-rerun),
-// and fails if one is skipped again (-forbid-skips).
+// and fails if one is skipped again (-forbid-skips). It runs a listed subtest without its siblings, and fails if a name no longer
+// matches a test. A subtest that can be skipped must therefore not depend on its siblings, and must have the same name in every run.
 //
 // With -rounds, testrun looks for tests that fail now and then. It never retries a failed test: one failure in any round fails the run.
 package main

@@ -37,7 +37,44 @@ func TestCrash(t *testing.T) { println("last words"); os.Exit(3) }
 func TestPanic(t *testing.T) { t.Log("so far so good"); panic("boom") }
 `
 
-// enterSampleModule makes a new module with sampleTests the working directory.
+// sampleSubtests is a test file in which some subtests are long. Each subtest that does its work adds its name to the file "ran".
+const sampleSubtests = `package parts
+
+import (
+	"fmt"
+	"os"
+	"testing"
+)
+
+func quick(t *testing.T) {
+	ran, _ := os.ReadFile("ran")
+	os.WriteFile("ran", fmt.Appendln(ran, t.Name()), 0o600)
+}
+func long(t *testing.T) {
+	if os.Getenv("LONG") == "" {
+		t.Skip("is long: really")
+	}
+	quick(t)
+}
+func TestWhole(t *testing.T) { long(t); t.Run("part", quick) }
+func TestSeeds(t *testing.T) {
+	t.Run("1", long)
+	t.Run("10", quick)
+	t.Run("twin", quick)
+	t.Run("twin", long)
+	t.Run("a.b", long)
+	t.Run("a-b", quick)
+	t.Run("x: (y|[z]\\", long)
+	t.Run("hash/1", quick)
+	t.Run("hash/2", long)
+	t.Run("cidr", func(t *testing.T) { t.Run("1", long); t.Run("2", quick) })
+}
+func TestSeedsToo(t *testing.T) { t.Run("1", quick); t.Run("10", long) }
+func TestRandom(t *testing.T)   { t.Run(fmt.Sprint("seed", os.Getenv("LONG")), long) }
+func TestRoot(t *testing.T)     { t.Run("part", func(t *testing.T) { t.Skip("needs root") }) }
+`
+
+// enterSampleModule makes a new module with the sample tests the working directory.
 func enterSampleModule(t *testing.T) {
 	t.Helper()
 	testkit.Slow(t)
@@ -46,6 +83,7 @@ func enterSampleModule(t *testing.T) {
 	module := fstest.MapFS{
 		"go.mod":           {Data: []byte("module sample\n")},
 		"sample_test.go":   {Data: []byte(sampleTests)},
+		"parts/p_test.go":  {Data: []byte(sampleSubtests)},
 		"broken/b_test.go": {Data: []byte("package broken\nvar _ = missing\n")},
 		"outdated":         {Data: []byte("sample TestRenamed: is long\n")},
 		"empty":            {},
@@ -109,6 +147,55 @@ func TestRunner_Rerun(t *testing.T) {
 	out, err := outputOf(runner{rerun: "list", forbidSkips: true}, "")
 	const want = "FAILED sample TestRootA was skipped: needs root\n2 passed, 1 failed, 0 skipped\n"
 	if err == nil || !strings.HasSuffix(out, want) {
+		t.Errorf("got %v, want an error and %q in:\n%s", err, want, out)
+	}
+}
+
+// TestRunner_RerunSubtests ensures that the second stage runs the skipped subtests, and none that has passed in the first.
+func TestRunner_RerunSubtests(t *testing.T) {
+	enterSampleModule(t)
+	if out, err := outputOf(runner{record: "list"}, "-run Whole|Seeds ./parts"); err != nil {
+		t.Fatalf("%v\n%s", err, out)
+	}
+	if err := os.Remove("parts/ran"); err != nil {
+		t.Fatal(err)
+	}
+
+	t.Setenv("LONG", "1")
+	if out, err := outputOf(runner{rerun: "list", forbidSkips: true}, ""); err != nil {
+		t.Fatalf("%v\n%s", err, out)
+	}
+	ran, err := os.ReadFile("parts/ran")
+	if err != nil {
+		t.Fatal(err)
+	}
+	const want = `TestWhole
+TestWhole/part
+TestSeeds/1
+TestSeeds/twin#01
+TestSeeds/a.b
+TestSeeds/x:_(y|[z]\
+TestSeeds/hash/2
+TestSeeds/cidr/1
+TestSeedsToo/10
+`
+	if string(ran) != want {
+		t.Errorf("these tests have run:\n%s\nwant:\n%s", ran, want)
+	}
+}
+
+// TestRunner_RerunMissesSubtest ensures that the second stage fails if a subtest is skipped again or has changed its name, although its
+// function passes.
+func TestRunner_RerunMissesSubtest(t *testing.T) {
+	enterSampleModule(t)
+	if out, err := outputOf(runner{record: "list"}, "-run Random|Root ./parts"); err != nil {
+		t.Fatalf("%v\n%s", err, out)
+	}
+
+	t.Setenv("LONG", "1")
+	out, err := outputOf(runner{rerun: "list", forbidSkips: true}, "")
+	const want = "FAILED sample/parts TestRandom/seed has not run\nFAILED sample/parts TestRoot/part was skipped: needs root\n"
+	if err == nil || !strings.Contains(out, want) {
 		t.Errorf("got %v, want an error and %q in:\n%s", err, want, out)
 	}
 }
