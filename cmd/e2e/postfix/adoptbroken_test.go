@@ -95,7 +95,8 @@ func TestAdoptLeave_WithoutPassthrough(t *testing.T) {
 	}
 }
 
-// TestAdoptApply_Throttled ensures that both directions outlast the minute for which master(8) throttles a service by default.
+// TestAdoptApply_Throttled ensures that both directions outlast the time for which master(8) throttles a service. The default of a minute
+// is shortened, but stays well above the five seconds that adopt allows any service.
 func TestAdoptApply_Throttled(t *testing.T) {
 	testkit.Long(t)
 	t.Parallel()
@@ -103,7 +104,7 @@ func TestAdoptApply_Throttled(t *testing.T) {
 		t.Run(flags, func(t *testing.T) {
 			t.Parallel()
 			r := newMigratedRelay(t)
-			r.edit("main.cf", `^service_throttle_time.*`, "")
+			r.edit("main.cf", `^service_throttle_time.*`, "service_throttle_time = 20s")
 			r.edit("master.cf", "--standby", "--stand-by")
 			r.restartWithClient()
 			r.AwaitLog("throttling")
