@@ -16,6 +16,7 @@ import (
 	"postraft/cluster"
 	"postraft/cluster/board"
 	"postraft/cluster/clustertest"
+	"postraft/cluster/store"
 	"postraft/dict/base/testkit"
 	"postraft/ops/api"
 	"postraft/ops/host/task"
@@ -82,7 +83,19 @@ func newSite(t *testing.T, size int) *site {
 			}
 		}
 	})
+	s.awaitClusterID()
 	return s
+}
+
+// awaitClusterID waits until all nodes have saved the id of the cluster, which takes a second. A node that restarts without it and is then
+// elected chooses another id. That changes the digests of all sources, so that no standby can replace a lost reader.
+func (s *site) awaitClusterID() {
+	for _, node := range s.Nodes {
+		s.Eventually(node.Name()+" has saved the id of the cluster", func() error {
+			_, err := os.Stat(store.Dir(node.Config.DataDir).Path(store.ClusterFile))
+			return err
+		})
+	}
 }
 
 func (s *site) answer(ctx context.Context, name string, topic cluster.Topic, from string, question []byte) ([]byte, error) {
