@@ -175,9 +175,16 @@ func (c *Coordinator) postLocked(known *site) error {
 	c.showLocked(c.faults())
 	c.updateStaleLocked(known)
 	c.receiveSightingsLocked(known)
-	own.Registrations = c.revisedRegistrations(known)
-	own.StaleTables = c.staleStates.toPost()
-	own.Requests = c.staleStates.requests()
+	registrations := c.revisedRegistrations(known)
+	staleTables := c.staleStates.toPost()
+	requests := c.staleStates.requests()
+	if maps.Equal(registrations, own.Registrations) && maps.Equal(staleTables, own.StaleTables) && maps.Equal(requests, own.Requests) {
+		return nil // This is the usual case, several times a second, so the same record is not encoded again.
+	}
+
+	own.Registrations = registrations
+	own.StaleTables = staleTables
+	own.Requests = requests
 	if err := board.Post(c.board, subject, own); err != nil {
 		return err
 	}

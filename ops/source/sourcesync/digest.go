@@ -62,10 +62,14 @@ func (o *trackedSource) parseDefinition(key string, previous parsedDefinition) (
 	return &parsedDefinition{key: key, settings: settings, digest: digest}, nil
 }
 
-// storedSettings returns the text of the settings that the agent keeps for a migrated SQL or LDAP table. It is empty for any other source.
+// storedSettings returns the text of the settings that the agent has in memory, as for a migrated SQL or LDAP table. It is empty if they
+// must be read from a file.
 func storedSettings(from source.Source) string {
+	if from.Text != "" {
+		return from.Text
+	}
 	duplicate, hasDuplicate := from.Duplicate()
-	if !hasDuplicate || from.Store == nil || from.Text != "" {
+	if !hasDuplicate || from.Store == nil {
 		return ""
 	}
 	text, err := from.Store.SettingsOf(duplicate)
