@@ -32,7 +32,6 @@ func newDatabases(core *agent) *database.Manager {
 		Logger:          core.log,
 		Warnings:        core.warnings,
 		Poll:            core.options.WatchPoll,
-		CompareNowCh:    core.options.CompareNowCh,
 	})
 }
 

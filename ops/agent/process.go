@@ -33,9 +33,6 @@ type Options struct {
 
 	// WatchPoll overrides the intervals of all periodic checks. Only tests set it.
 	WatchPoll time.Duration
-
-	// CompareNowCh ends the wait for the next comparison of the SQL and LDAP tables with their server. Only tests set it.
-	CompareNowCh <-chan os.Signal
 }
 
 // A process has what outlives a restart of the node. A node restarts, for example, when the address of its host has changed.

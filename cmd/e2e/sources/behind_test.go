@@ -16,7 +16,6 @@ import (
 	"testing"
 	"time"
 
-	"postraft/cmd/e2e/internal/clitest"
 	"postraft/cmd/internal/kit"
 	"postraft/dict/base/testkit"
 	"postraft/ops/api"
@@ -33,18 +32,13 @@ type lagSite struct {
 }
 
 func startLagSite(t *testing.T, kind string, voters int) *lagSite {
-	return startLagSiteWith(t, kind, kit.ClusterConfig{Size: voters, Program: kit.Program(t, "postraft")})
-}
-
-func startLagSiteWith(t *testing.T, kind string, cluster kit.ClusterConfig) *lagSite {
 	s := &lagSite{hostingSite: startHostingSite(t, kind, plainLayout(), newFixedHosting())}
 	s.addTables(map[string]string{
 		"domains": "SELECT 1 FROM zone WHERE name = '%s' LIMIT 1",
 		"boxes":   "SELECT address FROM person WHERE address = '%s'",
 	}, 50)
 	s.relay = startHostingRelay(t, "relay_domains = proxy:"+s.table("domains")+"\nrelay_recipient_maps = proxy:"+s.table("boxes")+"\n")
-	s.agents = kit.NewCluster(t, cluster)
-	startAgents(t, s.agents, []*mailRelay{s.relay})
+	s.agents = startAgentsFor(t, voters, []*mailRelay{s.relay})
 	s.relay.Adopt()
 	s.copies = 1
 	if kind == "pgsql" && kit.PostfixIsBefore(t, 3, 8) {
@@ -349,17 +343,16 @@ func (s *lagSite) anySource() string {
 	return slices.Min(slices.Collect(maps.Keys(awaitReaders(s.t, s.relay.Agent))))
 }
 
-// TestBehind_Looks ensures that a relay without a quorum and without mail finds out by itself which copies are right. The test skips the
-// 30 seconds before the first look; package sourcesync tests the schedule on the simulated clock.
+// TestBehind_Looks ensures that a relay without a quorum and without mail finds out by itself which copies are right. The first look takes
+// 30 seconds to come; package sourcesync tests the rest on the simulated clock.
 func TestBehind_Looks(t *testing.T) {
 	testkit.Long(t)
 	t.Parallel()
-	s := startLagSiteWith(t, "mysql", kit.ClusterConfig{Size: 2, Program: os.Args[0]})
+	s := startLagSite(t, "mysql", 2)
 	s.agents[1].End(syscall.SIGTERM)
 	s.awaitStatusText("no contact with a leader")
 	s.relay.wantOutcome(kit.Delivered, s.known)
 	testkit.Eventually(t, "the clock runs", func() error { return s.checkUptime(0) })
-	s.relay.Agent.Signal(clitest.CompareNow)
 	testkit.Within(t, testkit.LongPatience, "the first look has refuted the clock", func() error {
 		records, err := s.lagRecords()
 		if err != nil {

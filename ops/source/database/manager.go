@@ -12,7 +12,6 @@ package database
 import (
 	"context"
 	"log/slog"
-	"os"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -50,8 +49,6 @@ type Config struct {
 	Logger   *slog.Logger
 	Warnings *task.Warnings
 	Poll     time.Duration // how often the definitions of sources are compared; zero means the default
-
-	CompareNowCh <-chan os.Signal // see sourcesync.Config
 }
 
 // An Attachment has the open node, and the parts of the agent that are built on it.
@@ -105,7 +102,6 @@ func New(config Config) *Manager {
 		EmptiedChanged:   m.keeper.Refresh,
 		PostfixConfigDir: config.Settings.PostfixConfig,
 		CompareEvery:     config.Poll,
-		CompareNowCh:     config.CompareNowCh,
 	})
 	m.lags = m.syncer.Lags()
 	m.setLagFileWarning(m.loadLags())

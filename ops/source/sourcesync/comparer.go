@@ -126,14 +126,6 @@ func (r *comparer) updateSchedule() {
 			r.unschedule(src)
 		}
 	}
-
-	select {
-	case <-c.syncer.config.CompareNowCh:
-		for _, table := range r.tables {
-			table.dueAt = time.Now()
-		}
-	default:
-	}
 }
 
 func (r *comparer) unschedule(src *trackedSource) {

@@ -45,7 +45,6 @@ package sourcesync
 import (
 	"cmp"
 	"log/slog"
-	"os"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -96,9 +95,6 @@ type Config struct {
 	// CompareEvery is the interval at which definitions are read again, and other nodes are asked for their progress. Zero means one
 	// second.
 	CompareEvery time.Duration
-
-	// CompareNowCh lets a test skip the wait for the next comparison of the tables with their server (comparer.go). It is nil otherwise.
-	CompareNowCh <-chan os.Signal
 }
 
 // A Syncer synchronizes tables from their sources. It implements service.Sources and is safe for

@@ -22,25 +22,19 @@ const (
 	AsVersion  = "TEST_AS_VERSION"
 )
 
-// CompareNow is the signal that makes the test binary, as an agent, skip the wait for the next comparison of its tables with their server.
-const CompareNow = syscall.SIGUSR1
-
 // Main is the TestMain of each package that uses this kit. It runs the tests, or the postraft command if this process is a
 // child of a test.
 func Main(m *testing.M) {
 	if os.Getenv(asPostraft) != "" && !slices.Contains(os.Args, "-test.fuzzworker") {
 		ctx, _ := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-		compareNowCh := make(chan os.Signal, 1)
-		signal.Notify(compareNowCh, CompareNow)
 		os.Exit(cli.Run(ctx, os.Args[1:], cli.Config{
-			Stdin:        os.Stdin,
-			Stdout:       os.Stdout,
-			Stderr:       os.Stderr,
-			Environ:      os.Environ(),
-			Version:      cmp.Or(os.Getenv(AsVersion), "unknown"),
-			Commit:       "unknown",
-			WatchPoll:    100 * time.Millisecond,
-			CompareNowCh: compareNowCh,
+			Stdin:     os.Stdin,
+			Stdout:    os.Stdout,
+			Stderr:    os.Stderr,
+			Environ:   os.Environ(),
+			Version:   cmp.Or(os.Getenv(AsVersion), "unknown"),
+			Commit:    "unknown",
+			WatchPoll: 100 * time.Millisecond,
 		}))
 	}
 	os.Setenv(asPostraft, "1") // for child processes

@@ -68,11 +68,10 @@ func (c *agentCommand) run(ctx context.Context, _ []string) error {
 		return err
 	}
 	options := agent.Options{
-		Version:      c.Config.Version,
-		Stderr:       c.Stderr,
-		Supervised:   c.supervised,
-		WatchPoll:    c.Config.WatchPoll,
-		CompareNowCh: c.Config.CompareNowCh,
+		Version:    c.Config.Version,
+		Stderr:     c.Stderr,
+		Supervised: c.supervised,
+		WatchPoll:  c.Config.WatchPoll,
 	}
 	if screen.IsTerminal(c.Stdin) && screen.IsTerminal(c.Stderr) {
 		options.Terminal = c.In

@@ -5,7 +5,6 @@ package app
 
 import (
 	"io"
-	"os"
 	"strings"
 	"sync"
 	"time"
@@ -30,9 +29,6 @@ type Config struct {
 
 	// WatchPoll overrides the intervals of periodic checks. Only tests set it.
 	WatchPoll time.Duration
-
-	// CompareNowCh ends an agent's wait for the next comparison of the SQL and LDAP tables with their server. Only tests set it.
-	CompareNowCh <-chan os.Signal
 
 	// RestartWait overrides how long a command waits for a local agent that is being restarted. Only tests set it.
 	RestartWait time.Duration
