@@ -13,8 +13,8 @@ type DatabaseType struct {
 	Name   string // as in main.cf
 	Suffix string // what postmap adds to the name of the text file
 
-	// RedirectParameter is set for the types of Berkeley DB, which Postfix 3.11 can open as another type (NON_BERKELEYDB_README). It is the
-	// parameter of main.cf that gives the other type by default.
+	// Postfix 3.11 can redirect a Berkeley DB table to another type, for example open hash:/x as lmdb:/x (NON_BERKELEYDB_README).
+	// RedirectParameter is the main.cf parameter that names the replacement type. It is empty for types that are never redirected.
 	RedirectParameter string
 
 	// HasTwoFiles says that a file with the suffix .dir belongs to the database too. Two files cannot be replaced atomically, and the
@@ -51,8 +51,7 @@ func DatabaseTypeOf(typ string) DatabaseType {
 	return DatabaseType{}
 }
 
-// DatabaseSuffix returns what postmap(1) adds to the name of a text file for the database that it makes of it. It is empty for
-// types without a database.
+// DatabaseSuffix returns the suffix of a type's indexed file, such as ".db". It is empty for a type without an indexed file.
 func DatabaseSuffix(typ string) string {
 	return DatabaseTypeOf(typ).Suffix
 }
@@ -71,17 +70,17 @@ func DatabaseTypes() []string {
 	return names
 }
 
-// SingleFileDatabaseTypes returns those of DatabaseTypes whose database is one file. postraft chooses only these for a new database.
+// SingleFileDatabaseTypes returns the types whose database is one file. Only these are used to create a database.
 func SingleFileDatabaseTypes() []string {
 	return slices.DeleteFunc(DatabaseTypes(), func(typ string) bool { return DatabaseTypeOf(typ).HasTwoFiles })
 }
 
-// BerkeleyDBTypes returns those of DatabaseTypes that Postfix may redirect.
+// BerkeleyDBTypes returns the types that Postfix may redirect.
 func BerkeleyDBTypes() []string {
 	return slices.DeleteFunc(DatabaseTypes(), func(typ string) bool { return !DatabaseTypeOf(typ).IsBerkeleyDB() })
 }
 
-// RedirectTargetTypes returns those of SingleFileDatabaseTypes to which Postfix may redirect the BerkeleyDBTypes.
+// RedirectTargetTypes returns the types that may replace a Berkeley DB type.
 func RedirectTargetTypes() []string {
 	return slices.DeleteFunc(SingleFileDatabaseTypes(), func(typ string) bool { return DatabaseTypeOf(typ).IsBerkeleyDB() })
 }
@@ -102,7 +101,7 @@ func DatabaseSuffixes(types []string) []string {
 const DatabaseHeadSize = 64
 
 // RecognizeDatabase returns the type whose magic number is in the start of a file, or "" if there is none. It accepts both byte orders,
-// because a database has that of the host that wrote it.
+// because the file may have been copied from another host.
 func RecognizeDatabase(head []byte) string {
 	const magicSize = 4
 	for _, t := range databaseTypes {

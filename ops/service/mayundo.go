@@ -16,38 +16,48 @@ import (
 	"postraft/ops/tables"
 )
 
-// MayUndo reports whether the caller has the rights to undo a change. records are the records of the change that the caller has read from
-// the history, and must not be empty. A single record with a key stands for the undo of that entry alone.
+// MayUndo reports whether the caller has the rights to undo a change. records has what the caller has read of the change from the
+// history, and must not be empty.
 func (s *Session) MayUndo(ctx context.Context, records []fsm.TableRecord) bool {
 	first := records[0]
-	if len(records) == 1 && !tables.IsAboutTable(first) {
+	isOneKey := len(records) == 1 && !tables.IsAboutTable(first)
+	if isOneKey { // The undo reverts only this key, even if the change had others.
 		return s.mayRevert(ctx, first.Table, changesIn(records))
 	}
+	if s.rights.IsRestricted() {
+		// A token for some tables or domains may have read only a part of the change, so the rest is checked too.
+		return s.mayWriteTables(records) && s.mayRevertAll(ctx, first.Index)
+	}
+	return s.mayWriteTables(records)
+}
+
+// mayWriteTables reports whether the caller may write to each table of some records. It does not check domains.
+func (s *Session) mayWriteTables(records []fsm.TableRecord) bool {
 	for table, recordsOfTable := range groupByTable(records) {
-		if slices.ContainsFunc(recordsOfTable, tables.IsAboutTable) && s.CheckWritable(table) != nil {
+		replacesTable := slices.ContainsFunc(recordsOfTable, tables.IsAboutTable) // as an import does
+		if replacesTable && s.CheckWritable(table) != nil {
 			return false
 		}
 		if !s.mayWriteValues(table, changesIn(recordsOfTable)) {
 			return false
 		}
 	}
-	if s.rights.IsRestricted() {
-		return s.mayRevertLogEntry(ctx, first.Index) // The change may have records that the caller cannot read.
-	}
 	return true
 }
 
-// mayRevertLogEntry reports whether the caller may revert all that a Raft log entry has changed, in any table.
-func (s *Session) mayRevertLogEntry(ctx context.Context, index uint64) bool {
+// mayRevertAll reports whether the caller may revert every key of the change with the given Raft index, in all tables.
+func (s *Session) mayRevertAll(ctx context.Context, index uint64) bool {
 	everyKey := func([]byte) bool { return true }
-	for table, records := range groupByTable(s.recordsOfLogEntry(index)) {
+	for table, records := range groupByTable(s.recordsAt(index)) {
 		var entryChanges []fsm.Change
 		for _, record := range records {
 			if !record.Whole {
 				entryChanges = append(entryChanges, record.Change)
 				continue
 			}
-			if !s.mayRevert(ctx, table, s.node.ExpandTableRecord(record, everyKey, fsm.DiffItems)) {
+			// The record of an import has the table before and after it, instead of single keys.
+			keyChanges := s.node.ExpandTableRecord(record, everyKey, fsm.DiffItems)
+			if !s.mayRevert(ctx, table, keyChanges) {
 				return false
 			}
 		}
@@ -90,7 +100,7 @@ func (s *Session) isRevertWithinDomains(ctx context.Context, table string, chang
 		return false
 	}
 	rules := s.TenantRules(s.service.config.Relays.Usage(ctx), table, current)
-	for change := range fsm.ByLayer(changes) {
+	for change := range fsm.ByLayer(changes) { // A key's permanent and temporary values are checked separately.
 		if !s.rights.CanSeeKey(table, change.Key) {
 			return false
 		}
@@ -102,9 +112,9 @@ func (s *Session) isRevertWithinDomains(ctx context.Context, table string, chang
 	return true
 }
 
-// recordsOfLogEntry returns the records of a Raft log entry, whether or not the caller may read them. It omits the writes to Postfix's
+// recordsAt returns all records with a Raft index, whether or not the caller may read them. It omits the writes to Postfix's
 // caches, which an undo does not revert.
-func (s *Session) recordsOfLogEntry(index uint64) []fsm.TableRecord {
+func (s *Session) recordsAt(index uint64) []fsm.TableRecord {
 	state := s.node.FSM().State()
 	history := s.node.FSM().History()
 	var found []fsm.TableRecord

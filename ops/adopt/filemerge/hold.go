@@ -1,16 +1,17 @@
 package filemerge
 
-// Some versions are accidents, and a merge would spread them to all relays. This file recognizes three kinds, which are held:
+// Some changes of a file are accidents, and a merge would spread them to all relays. Such a version of the file is held: nothing of it is
+// written until the operator decides. This file has four reasons for that:
 //
-//   - The version has lost more than half of its keys. A package has installed its default file, or a job has failed.
-//   - The indexed file has lost keys that the text still has. postmap(1) was killed, or has run out of disk space.
-//   - The file has returned to an earlier version, but only on this relay. The relay was restored from a backup.
+//   - HeldUnordered: The file's new rules and those of the table overlap, and their order is in doubt.
+//   - HeldLostMost: More than half of the keys are gone, as after a package has installed its default file.
+//   - HeldTextHasKeys: virtual.db has lost keys that the text file still has, as after postmap(1) was killed.
+//   - HeldRevert: The file has returned to an earlier version on this relay alone, as after a restore from a backup.
 //
-// One lost key is always an ordinary edit, even in a file of one line. A key that the table no longer has does not count as lost. So an
-// operator forces a large deletion on one relay, and the other relays then have nothing to hold.
+// One lost key is always an ordinary edit. A key counts as lost only while the raft table has it. So when the operator has forced a large
+// deletion on one relay, the same deletion passes on the others.
 
 import (
-	"maps"
 	"slices"
 
 	"postraft/fsm/packed"
@@ -21,7 +22,7 @@ import (
 type loss struct {
 	count    int
 	baseSize int      // the number of keys or rules in the base
-	keys     []string // empty for a pattern table, whose text is the version
+	keys     []string // empty for a pattern table, which has no indexed file to compare with its text
 }
 
 func lossOfKeys(in Input, edits []edit) loss {
@@ -48,12 +49,12 @@ func lossOfRules(baseSize int, edits []edit) loss {
 	return loss{count: count, baseSize: baseSize}
 }
 
-// Evidence has the facts about a version that its merge does not show.
+// Evidence has the facts that Hold needs besides the Result.
 type Evidence struct {
-	// ReadText returns the entries of the text, or nil if there is none or it cannot be read. It is called at most once.
+	// ReadText returns the entries of the text file, or nil if it is missing or unreadable. It is called at most once.
 	ReadText func() *packed.Table
 
-	// AwaitedRelays is the result of the function of that name.
+	// AwaitedRelays names the relays that still have the newer file, if this version is a revert; see trail.go.
 	AwaitedRelays []string
 }
 
@@ -89,48 +90,4 @@ func lacksAll(text *packed.Table, keys []string) bool {
 		return false
 	}
 	return !slices.ContainsFunc(keys, func(key string) bool { return ValueOf(text, key).Exists })
-}
-
-// A Trail lists the last versions that the file of one relay has had, oldest first. Each appears once, as the start of its digest. For
-// example, the trail "A B" becomes "B A" when the file is reverted.
-type Trail []string
-
-const (
-	maxTrailLength    = 24
-	trailDigestLength = 12 // Every node stores the trails of all files of all relays.
-)
-
-// With returns a copy of the trail that ends with a version.
-func (t Trail) With(digest string) Trail {
-	next := slices.Clone(t)
-	if position := t.index(digest); position >= 0 {
-		next = slices.Delete(next, position, position+1)
-	}
-	next = append(next, shorten(digest))
-	return next[max(0, len(next)-maxTrailLength):]
-}
-
-// index returns the position of a version, or -1.
-func (t Trail) index(digest string) int {
-	return slices.Index(t, shorten(digest))
-}
-
-func shorten(digest string) string {
-	return digest[:min(len(digest), trailDigestLength)]
-}
-
-// AwaitedRelays returns the sorted names of the relays that keep a revert from being merged: they have had both versions, and have not
-// returned to the earlier one. own has the bases of this relay, and others the trails of the running relays, by name.
-func AwaitedRelays(base, version string, own Trail, others map[string]Trail) []string {
-	if own.index(version) < 0 {
-		return nil // The version is new on this relay, even if another one has tried it before.
-	}
-	var awaited []string
-	for _, name := range slices.Sorted(maps.Keys(others)) {
-		earlier := others[name].index(version)
-		if earlier >= 0 && earlier < others[name].index(base) {
-			awaited = append(awaited, name)
-		}
-	}
-	return awaited
 }

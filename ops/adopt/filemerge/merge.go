@@ -1,23 +1,18 @@
 package filemerge
 
-// This file writes each edit of a version into the table. Three kinds of edits are left out:
+// This file has the merge of a table with keys. It compares the file's new version with its base, which is the version that was merged
+// last, and writes each key that differs into the raft table:
 //
-//   - A late deployment; see history.go.
-//   - An edit that only reverts a discarded version. Suppose that a job has emptied the file, and an operator has discarded that. When the
-//     real file returns, all its keys seem to be new, and would overwrite whatever people have changed in the table.
-//   - An edit that only repeats the old text, which is the text as it was at the migration. Suppose that somebody added bob@ with
-//     "postmap -i" years ago, so that only virtual.db has him. The next postmap would delete him on all relays, although nobody has
-//     edited his line. Only the first edit of such a key is in doubt:
+//	key      base   version   table   merged table
+//	info@    ann    ann       bob     bob            the file has no edit, so the table stays
+//	sales@   ann    eve       bob     eve            the edit is written, whatever the table has
 //
-//	after            base      old text   table
-//	the migration    ann bob   ann        ann bob
-//	postmap          ann       -          ann bob    the deletion of bob is left out, and the old text is no longer needed
+// leftout.go has the exceptions.
 
 import (
 	"postraft/dict"
 	"postraft/fsm"
 	"postraft/fsm/packed"
-	"postraft/ops/api"
 )
 
 // An Input has what a merge needs. Base, Version and Table must not be nil.
@@ -25,14 +20,13 @@ type Input struct {
 	TableType string // Postfix's name for the type, such as hash or cidr
 	HasLists  bool   // the values are lists of recipients, as in virtual_alias_maps
 
-	Base    *packed.Table
-	Version *packed.Table
+	Base    *packed.Table // the entries of the file at the last merge
+	Version *packed.Table // the entries of the file now
 	Table   *packed.Table // the permanent entries of the raft table
 
-	// These two are earlier states of the file. An edit that only returns a key to such a state is left out, as described above. Both are
-	// usually nil, and withEdits keeps them up to date.
-	OldText       *packed.Table // the entries of the text at the migration
-	BeforeDiscard *packed.Table // the keys and values before a version was discarded
+	// These are earlier states of the file, and usually nil. An edit that only returns a key to such a state is left out.
+	OldText       *packed.Table // the entries of the text file at the migration
+	BeforeDiscard *packed.Table // the entries before "postraft merge --discard"
 
 	// ReadHistory returns the past changes of some keys of the table. It may be nil.
 	ReadHistory func(keys []string) History
@@ -43,7 +37,7 @@ type Result struct {
 	Entries *packed.Table // the merged table
 	LeftOut []LeftOut
 
-	// These are the inputs for the next merge, whose base is this version.
+	// The caller stores these two, and passes them in the Input of the next merge.
 	OldText       *packed.Table
 	BeforeDiscard *packed.Table
 
@@ -51,13 +45,6 @@ type Result struct {
 	Unordered []string
 
 	loss loss
-}
-
-// A LeftOut is an edit that a merge has not written.
-type LeftOut struct {
-	Key    string
-	Value  Value // what the merge would have written
-	Reason api.LeftOutReason
 }
 
 // An edit is a key in which a version differs from the base.
@@ -76,8 +63,8 @@ func Merge(in Input) Result {
 	edits := editsOf(in.Base, in.Version, in.Table)
 	history := in.historyOf(edits)
 	result := Result{
-		OldText:       withEdits(in.OldText, in.Base, in.Version),
-		BeforeDiscard: withEdits(in.BeforeDiscard, in.Base, in.Version),
+		OldText:       advance(in.OldText, in.Base, in.Version),
+		BeforeDiscard: advance(in.BeforeDiscard, in.Base, in.Version),
 		loss:          lossOfKeys(in, edits),
 	}
 	table := in.Table.Edit()
@@ -124,54 +111,10 @@ func (in Input) historyOf(edits []edit) History {
 	return in.ReadHistory(keys)
 }
 
-// mergedValue returns the value that an edit gives its key.
+// mergedValue returns the value that an edit gives its key. A list of recipients keeps the members that only the table has.
 func (in Input) mergedValue(e edit) Value {
 	if list, isList := in.listEditOf(e); isList {
 		return list.apply()
 	}
 	return e.after
-}
-
-// valueToWrite is mergedValue without what is left out. The reason applies only if the two differ.
-func (in Input) valueToWrite(e edit, history History) (Value, api.LeftOutReason) {
-	// The old text may add a key, because that overwrites nothing that Postfix has obeyed.
-	repeatsOldText := in.OldText != nil && e.before.Exists && e.after == ValueOf(in.OldText, e.key)
-	revertsDiscard := in.BeforeDiscard != nil && e.after == ValueOf(in.BeforeDiscard, e.key)
-	switch {
-	case repeatsOldText:
-		return e.inTable, api.LeftOutOldText
-	case revertsDiscard:
-		return e.inTable, api.LeftOutDiscard
-	default:
-		return history.valueUnlessLate(in, e), api.LeftOutLate
-	}
-}
-
-// withEdits returns an earlier state of a file with the edits from base to version, so that only the first edit of a key is compared with
-// that state. The result is nil if the state is nil, or if no key is left in which it differs from the version.
-func withEdits(earlier, base, version *packed.Table) *packed.Table {
-	if earlier == nil {
-		return nil
-	}
-	editor := earlier.Edit()
-	for change := range fsm.Diff(base, version) {
-		write(editor, string(change.Key), valueFromBytes(change.New))
-	}
-	edited := editor.Table()
-	if edited.Digest() == version.Digest() {
-		return nil
-	}
-	return edited
-}
-
-// AfterDiscard returns Input.BeforeDiscard for the next merge, if the version becomes the base without being written.
-func AfterDiscard(in Input) *packed.Table {
-	before := in.BeforeDiscard
-	if before == nil {
-		before = KeysOf(in.TableType, in.Base)
-	}
-	if before.Digest() == KeysOf(in.TableType, in.Version).Digest() {
-		return nil
-	}
-	return before
 }
