@@ -13,8 +13,9 @@ BENCH     ?=
 
 ##@ Other ways to run the tests
 
+# The chaos tests are few but long, so they start first.
 test-rest: bin/skipped-tests servers build ## run the tests that the last "make test" has skipped, and fail if one is skipped again
-	@LONG=1 $(TESTRUN) -rerun bin/skipped-tests -forbid-skips -- $(TESTFLAGS) -p 3
+	@LONG=1 $(TESTRUN) -rerun bin/skipped-tests -forbid-skips -- $(TESTFLAGS) -p 3 ./cmd/chaos
 
 bin/skipped-tests:
 	@echo '$@ is missing; run "make test" first' >&2; exit 1

@@ -45,9 +45,9 @@ func readList(path string) ([]testID, error) {
 	return tests, nil
 }
 
-// argumentsFor returns the arguments that make "go test" run the given tests. The package with the most test functions comes first, so
-// that it does not run alone at the end.
-func argumentsFor(tests []testID) []string {
+// packagesOf returns the packages of some tests. The one with the most test functions comes first, so that it does not run alone at
+// the end.
+func packagesOf(tests []testID) []string {
 	functionsByPackage := map[string][]string{}
 	for _, test := range tests {
 		function, _, _ := strings.Cut(test.Test, "/")
@@ -60,7 +60,7 @@ func argumentsFor(tests []testID) []string {
 	slices.SortStableFunc(packages, func(a, b string) int {
 		return cmp.Compare(len(functionsByPackage[b]), len(functionsByPackage[a]))
 	})
-	return append([]string{"-run", patternFor(tests)}, packages...)
+	return packages
 }
 
 // patternFor returns a value for -run that selects the given tests, but not their siblings. It has one alternative for each parent:

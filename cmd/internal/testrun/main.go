@@ -68,7 +68,8 @@ func (r runner) run(args []string) error {
 		fmt.Fprintf(r.out, "%s lists no tests\n", r.rerun)
 		return nil
 	}
-	return r.runOnce(slices.Concat(args, argumentsFor(tests)), tests)
+	selection := []string{"-run", patternFor(tests)}
+	return r.runOnce(slices.Concat(selection, args, packagesOf(tests)), tests) // If args end with packages, these start first.
 }
 
 // runOnce performs an ordinary run, which must include the expected tests.
