@@ -37,6 +37,7 @@ func holdScripts() []script {
 		{name: "a package's default", kind: "aliases", run: installDefaultFile},
 		{name: "a broken postmap", run: breakDatabase},
 		{name: "a backup on one relay", run: restoreOneRelay},
+		{name: "a backup that was never copied", run: restoreUncopiedVersion},
 	}
 }
 
@@ -221,6 +222,22 @@ func restoreOneRelay(first, second *files) {
 	first.awaitNoWarning()
 	second.awaitNoWarning()
 	second.wantMerged(lastWeek)
+}
+
+// restoreUncopiedVersion restores a version that the other relay has never had, because two edits have reached it in one copy.
+func restoreUncopiedVersion(first, second *files) {
+	yesterday := second.numbered(5)
+	today := second.numbered(6)
+	second.wantEditMerged(yesterday)
+	second.wantEditMerged(today)
+	first.wantEditMerged(today)
+
+	// This warning arrives after the versions of its relay, as in restoreOneRelay.
+	first.writeText(today.with(first.key(7), first.value(7)))
+	first.awaitWarningOn(second.relay, "postmap")
+
+	second.restoreBackup(yesterday)
+	second.wantHeld(api.HeldRevert, today)
 }
 
 // TestHeldVersion_BouncesNothing ensures that an address is deferred, and not rejected, while only a held version or an unbuilt text has it.

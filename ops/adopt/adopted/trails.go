@@ -12,11 +12,11 @@ import (
 
 const trailsSubject board.Subject = "file-versions"
 
-// postTrailsLocked posts the trail of each file, by table. A file that has had only one version cannot hold a revert.
+// postTrailsLocked posts the trail of each file, by table.
 func (m *Monitor) postTrailsLocked() error {
 	trails := map[string]filemerge.Trail{}
 	for table, f := range m.originals.Files {
-		if trail := f.PublishedTrail(); len(trail) > 1 && m.edits.has(table) {
+		if trail := f.PublishedTrail(); len(trail) > 0 && m.edits.has(table) {
 			trails[table] = trail
 		}
 	}

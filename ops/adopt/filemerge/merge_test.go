@@ -264,7 +264,7 @@ func TestResult_Hold(t *testing.T) {
 	}
 }
 
-// TestAwaitedRelays ensures that a revert waits only for the relays that have had both versions, and still have the later one.
+// TestAwaitedRelays ensures that a revert waits only for the relays that have had the later version, and have not gone back too.
 func TestAwaitedRelays(t *testing.T) {
 	others := map[string]Trail{
 		"ahead":      {"old", "new", "newer"},
@@ -272,20 +272,30 @@ func TestAwaitedRelays(t *testing.T) {
 		"lagging":    {"old"},
 		"newcomer":   {"new"},
 		"reverted":   Trail{"old", "new"}.With("old"),
+		"skipped":    {"older", "new"},
 		"unreadable": nil,
 	}
-	if got := AwaitedRelays("new", "old", Trail{"old", "new"}, others); !slices.Equal(got, []string{"ahead", "has both"}) {
+	want := []string{"ahead", "has both", "newcomer", "skipped"}
+	if got := AwaitedRelays("new", "old", Trail{"old", "new"}, others); !slices.Equal(got, want) {
 		t.Errorf("a revert waits for %q", got)
+	}
+	undone := Trail{"old", "new"}.With("old")
+	if got := AwaitedRelays("old", "new", undone, map[string]Trail{"untouched": {"old"}}); got != nil {
+		t.Errorf("an edit that was taken back and is made again waits for %q", got)
 	}
 	if got := AwaitedRelays("new", "old", Trail{"new"}, others); got != nil {
 		t.Errorf("a version that this relay has never had waits for %q", got)
+	}
+
+	if again := undone.With("old"); !slices.Equal(again, undone) {
+		t.Errorf("an unchanged file extends its trail to %q", again)
 	}
 
 	var trail Trail
 	for i := range 2 * maxTrailLength {
 		trail = trail.With(fmt.Sprint(i))
 	}
-	if len(trail) != maxTrailLength || trail.index(fmt.Sprint(2*maxTrailLength-1)) != maxTrailLength-1 {
+	if len(trail) != maxTrailLength || trail.lastIndex(fmt.Sprint(2*maxTrailLength-1)) != maxTrailLength-1 {
 		t.Errorf("a long trail is %q", trail)
 	}
 }
