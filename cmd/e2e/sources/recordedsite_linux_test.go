@@ -44,9 +44,9 @@ func TestRecordedSite(t *testing.T) {
 	if len(recordings) == 0 {
 		t.Fatal("no release has recorded a site")
 	}
-	// The subtests cannot run in parallel. Their instances of Postfix have the same path, by which kit.Postfix.Kill finds its processes.
 	for _, recording := range recordings {
 		t.Run(filepath.Base(filepath.Dir(recording)), func(t *testing.T) {
+			t.Parallel()
 			clitest.OnOwnHost(t, func() { checkRecordedSite(t, recording) })
 		})
 	}

@@ -240,23 +240,34 @@ func (p *Postfix) Daemons(program string) []int {
 	return p.processes("exe", p.Path("sbin/"+program))
 }
 
-// processes returns the IDs of the processes whose link in /proc has a target.
+// processes returns the IDs of the processes whose link in /proc leads to a file.
 func (p *Postfix) processes(link, target string) []int {
 	entries, err := os.ReadDir("/proc")
 	Must(p.t, err)
 	var pids []int
 	for _, entry := range entries {
 		pid, err := strconv.Atoi(entry.Name())
-		if err != nil {
-			continue
-		}
-		found, err := os.Readlink(filepath.Join("/proc", entry.Name(), link))
-		// If the test runs in a chroot, the links of a process with mounts of its own begin with the path of that root.
-		if err == nil && strings.HasSuffix(found, target) {
+		if err == nil && leadsTo(filepath.Join("/proc", entry.Name(), link), target) {
 			pids = append(pids, pid)
 		}
 	}
 	return pids
+}
+
+// leadsTo reports whether a link in /proc leads to a file. The path alone does not tell, because an instance in another mount namespace
+// may have the same one. The path is still compared first, because the file system of another test may hang.
+func leadsTo(link, target string) bool {
+	path, err := os.Readlink(link)
+	// If the test runs in a chroot, the links of a process with mounts of its own begin with the path of that root.
+	if err != nil || !strings.HasSuffix(path, target) {
+		return false
+	}
+	found, err := os.Stat(link)
+	if err != nil {
+		return false // The process has exited.
+	}
+	wanted, err := os.Stat(target)
+	return err == nil && os.SameFile(found, wanted)
 }
 
 // QueueFiles returns the paths of the files in some queues.
