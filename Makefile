@@ -19,7 +19,7 @@ PKGS ?= ./proxy ./ops/source/sourcesync ./ops/tables ./...
 RUN  ?=
 # These large packages only drive other programs. Without inlining and debugging data, they compile a fifth faster.
 TEST_DRIVERS = postraft/cmd/e2e/... postraft/cmd/chaos github.com/chromedp/... mvdan.cc/sh/...
-TEST_GCFLAGS = $(foreach pattern,$(TEST_DRIVERS),-gcflags '$(pattern)=-l -dwarf=false')
+TEST_GCFLAGS = $(foreach pattern,$(TEST_DRIVERS),'-gcflags=$(pattern)=-l -dwarf=false')
 # Many tests wait for other programs, so more of them run at a time than there are processors.
 TESTFLAGS = $(TEST_GCFLAGS) -vet=off -count=1 -shuffle=on -p 4 -parallel 4 -timeout 45m $(if $(RUN),-run '$(value RUN)')
 # This is "go test" with totals. Its end-to-end tests run the programs in BIN.
@@ -65,6 +65,9 @@ test-race: postfix ## run the unit tests of the concurrent packages with the rac
 	@CGO_ENABLED=1 $(TESTRUN) -- -race $(TESTFLAGS) -p 3 $(RACE_PKGS)
 
 lint: vet cross staticcheck deadcode ## run gofmt, go vet, staticcheck and deadcode, and check that the programs compile for other systems
+
+# These two need the tests compiled. With the same flags, they find them in the build cache.
+vet staticcheck: export GOFLAGS := $(shell $(GO) env GOFLAGS) $(TEST_GCFLAGS)
 
 vet:
 	@! gofmt -l .ci cluster cmd dict fsm ops proxy | sed 's/$$/ needs gofmt/' | grep .

@@ -15,7 +15,7 @@ BENCH     ?=
 
 # The chaos tests are few but long, so they start first.
 test-rest: bin/skipped-tests servers build ## run the tests that the last "make test" has skipped, and fail if one is skipped again
-	@LONG=1 $(TESTRUN) -rerun bin/skipped-tests -forbid-skips -- $(TESTFLAGS) -p 3 ./cmd/chaos
+	@LONG=1 $(TESTRUN) -rerun bin/skipped-tests -forbid-skips -- $(TESTFLAGS) -p 3 -timeout 1h ./cmd/chaos
 
 bin/skipped-tests:
 	@echo '$@ is missing; run "make test" first' >&2; exit 1
