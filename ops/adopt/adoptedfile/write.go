@@ -45,7 +45,7 @@ func (t *Tracker) FinishWrite(merge *Merge, last api.LastMerge) error {
 // caller saves the list.
 func (t *Tracker) Discard(merge *Merge) error {
 	if merge.hasBase {
-		merge.result.BeforeDiscard = filemerge.NextBeforeDiscard(merge.input)
+		merge.result.BeforeDiscard = filemerge.StateBeforeDiscard(merge.input)
 	}
 	return t.makeBase(merge, nil)
 }

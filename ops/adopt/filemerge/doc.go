@@ -17,6 +17,6 @@
 //	press@   -      eve       -       eve
 //	sales@   ann    eve       bob     eve            the edit is later than the put
 //
-// merge.go has the steps. lists.go merges an alias by member, and rules.go a pattern table by rule. leftout.go and history.go recognize the
-// edits that are left out, and hold.go and trail.go a version that must be held.
+// merge.go has the steps. lists.go merges an alias by member, and rules.go a pattern table by rule. leftout.go recognizes the edits
+// that are left out, and hold.go a version that must be held.
 package filemerge

@@ -7,8 +7,8 @@ package filemerge
 //	09:05   somebody runs "postraft delete" for temp@
 //	09:10   the same file reaches mx2, and its edit is left out
 //
-// An edit is late if another relay's file, an import or "postraft apply" has made it before, and the newest change of its key is not from
-// a relay's file. If it is from a file, the files merely disagree, and the later edit wins as usual.
+// A deployment is a change by another relay's file, by an import, or by "postraft apply". An edit is late if it repeats a deployment that
+// has been overruled since. Only a change that is not from a relay's file overrules one. If two files disagree, the later edit wins as usual.
 
 import (
 	"maps"
@@ -41,9 +41,8 @@ func (a Author) IsFile() bool {
 	return a == OwnFile || a == OtherFile
 }
 
-// earlierDeployments returns the changes that a late edit of a key could repeat. It returns none if the newest change is from a file. It
-// stops at the last change by this relay's own file: an edit that follows another one of the same file is new.
-func (h History) earlierDeployments(key string) []Change {
+// overruledDeployments returns the changes of a key that a late edit could repeat, newest first.
+func (h History) overruledDeployments(key string) []Change {
 	changes := h[key]
 	if len(changes) == 0 || changes[len(changes)-1].Author.IsFile() {
 		return nil
@@ -51,7 +50,7 @@ func (h History) earlierDeployments(key string) []Change {
 	var deployments []Change
 	for _, change := range slices.Backward(changes) {
 		if change.Author == OwnFile {
-			break
+			break // This relay was up to date then, so it cannot be late for anything older.
 		}
 		if change.Author != Person {
 			deployments = append(deployments, change)
@@ -60,34 +59,36 @@ func (h History) earlierDeployments(key string) []Change {
 	return deployments
 }
 
-// valueUnlessLate returns the value that an edit gives its key. That is the table's own value if the edit is late. The edit of a list can
-// be late for some of its members only.
-func (h History) valueUnlessLate(in Input, e edit) Value {
-	deployments := h.earlierDeployments(e.key)
+// valueWithoutLateChanges is like mergedValue, but omits whatever repeats one of the overruled deployments.
+func (in Input) valueWithoutLateChanges(e edit, deployments []Change) Value {
 	if len(deployments) == 0 {
 		return in.mergedValue(e)
 	}
-	list, isList := in.listEditOf(e)
-	if !isList {
-		hasSameResult := func(deployment Change) bool { return in.isSameValue(deployment.After, e.after) }
-		if slices.ContainsFunc(deployments, hasSameResult) {
-			return e.inTable
-		}
-		return e.after
+	if list, isList := in.listEditOf(e); isList {
+		return list.applyWithoutLateMembers(deployments)
 	}
+	hasSameResult := func(deployment Change) bool { return in.isSameValue(deployment.After, e.after) }
+	if slices.ContainsFunc(deployments, hasSameResult) {
+		return e.inTable
+	}
+	return e.after
+}
 
-	// The table may have had other members than the file, so only the additions and removals are compared. For example, mx1 has added bob,
-	// and a person has removed him again. If the file of mx2 now adds bob and eve, only eve is added.
+// applyWithoutLateMembers is like apply, but omits the additions and removals that a deployment has made before. For example, mx1 has
+// added bob, and a person has removed him again. If the file of mx2 now adds bob and eve, only eve is added.
+func (l listEdit) applyWithoutLateMembers(deployments []Change) Value {
+	timely := l
 	for _, deployment := range deployments {
 		before := membersOf(deployment.Before)
 		after := membersOf(deployment.After)
-		list.added = list.added.without(after.without(before))
-		list.removed = list.removed.without(before.without(after))
+		timely.added = timely.added.without(after.without(before))
+		timely.removed = timely.removed.without(before.without(after))
 	}
-	if len(list.added)+len(list.removed) == 0 && !in.isSameValue(e.before, e.after) {
-		return e.inTable
+	isWhollyLate := l.changesMembers() && !timely.changesMembers()
+	if isWhollyLate {
+		return l.inTable // If a person has deleted the list, apply would bring it back.
 	}
-	return list.apply()
+	return timely.apply()
 }
 
 func (in Input) isSameValue(a, b Value) bool {

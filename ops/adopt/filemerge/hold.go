@@ -8,8 +8,7 @@ package filemerge
 //   - HeldTextHasKeys: virtual.db has lost keys that the text file still has, as after postmap(1) was killed.
 //   - HeldRevert: The file has returned to an earlier version on this relay alone, as after a restore from a backup.
 //
-// One lost key is always an ordinary edit. A key counts as lost only while the raft table has it. So when the operator has forced a large
-// deletion on one relay, the same deletion passes on the others.
+// One lost key is always an ordinary edit.
 
 import (
 	"slices"
@@ -25,6 +24,8 @@ type loss struct {
 	keys     []string // empty for a pattern table, which has no indexed file to compare with its text
 }
 
+// lossOfKeys counts the deletions among some edits. editsOf omits those that the table has already, so a large deletion that was forced
+// on one relay passes on the others.
 func lossOfKeys(in Input, edits []edit) loss {
 	var keys []string
 	for _, e := range edits {
@@ -65,7 +66,7 @@ func (r Result) Hold(evidence Evidence) api.HoldReason {
 		return api.HeldUnordered
 	case r.LosesMost():
 		return api.HeldLostMost
-	case len(r.loss.keys) >= 2 && !lacksAll(evidence.ReadText(), r.loss.keys):
+	case len(r.loss.keys) >= 2 && mayStillHaveAny(evidence.ReadText(), r.loss.keys):
 		return api.HeldTextHasKeys
 	case len(evidence.AwaitedRelays) > 0:
 		return api.HeldRevert
@@ -84,10 +85,10 @@ func (r Result) LosesMost() bool {
 	return r.LosesSeveral() && 2*r.loss.count > r.loss.baseSize
 }
 
-// lacksAll reports whether a text is known, and has none of some keys.
-func lacksAll(text *packed.Table, keys []string) bool {
+// mayStillHaveAny reports whether the text file has one of the lost keys, or could not be read.
+func mayStillHaveAny(text *packed.Table, lostKeys []string) bool {
 	if text == nil {
-		return false
+		return true
 	}
-	return !slices.ContainsFunc(keys, func(key string) bool { return ValueOf(text, key).Exists })
+	return slices.ContainsFunc(lostKeys, func(key string) bool { return ValueOf(text, key).Exists })
 }

@@ -38,6 +38,11 @@ func (in Input) listEditOf(e edit) (list listEdit, isList bool) {
 	return list, keepsMember
 }
 
+// changesMembers reports whether the edit adds or removes a member, rather than only changing their order or spelling.
+func (l listEdit) changesMembers() bool {
+	return len(l.added) > 0 || len(l.removed) > 0
+}
+
 // apply returns the table's value with the additions and removals.
 func (l listEdit) apply() Value {
 	if !l.inTable.Exists {

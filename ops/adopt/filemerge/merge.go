@@ -24,8 +24,8 @@ type Input struct {
 	Version *packed.Table // the entries of the file now
 	Table   *packed.Table // the permanent entries of the raft table
 
-	// These are earlier states of the file, and usually nil. An edit that only returns a key to such a state is left out.
-	OldText       *packed.Table // the entries of the text file at the migration
+	// These two are earlier states of the file, and usually nil; see earlierstates.go.
+	OldText       *packed.Table // the entries of the text file when "postraft adopt" migrated it
 	BeforeDiscard *packed.Table // the entries before "postraft merge --discard"
 
 	// ReadHistory returns the past changes of some keys of the table. It may be nil.
@@ -63,11 +63,11 @@ func Merge(in Input) Result {
 	edits := editsOf(in.Base, in.Version, in.Table)
 	history := in.historyOf(edits)
 	result := Result{
-		OldText:       advance(in.OldText, in.Base, in.Version),
-		BeforeDiscard: advance(in.BeforeDiscard, in.Base, in.Version),
+		OldText:       stateAfterEdits(in.OldText, in.Base, in.Version),
+		BeforeDiscard: stateAfterEdits(in.BeforeDiscard, in.Base, in.Version),
 		loss:          lossOfKeys(in, edits),
 	}
-	table := in.Table.Edit()
+	editor := in.Table.Edit()
 	for _, e := range edits {
 		wanted := in.mergedValue(e)
 		written, reason := in.valueToWrite(e, history)
@@ -75,10 +75,10 @@ func Merge(in Input) Result {
 			result.LeftOut = append(result.LeftOut, LeftOut{Key: e.key, Value: wanted, Reason: reason})
 		}
 		if written != e.inTable {
-			write(table, e.key, written)
+			write(editor, e.key, written)
 		}
 	}
-	result.Entries = table.Table()
+	result.Entries = editor.Table()
 	return result
 }
 

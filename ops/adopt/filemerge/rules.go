@@ -44,7 +44,10 @@ func prepareRules(in Input) (ruleTexts, Result) {
 	baseRules := KeysOf(in.TableType, in.Base)
 	versionRules := KeysOf(in.TableType, in.Version)
 	edits := editsOf(baseRules, versionRules, KeysOf(in.TableType, in.Table))
-	result := Result{BeforeDiscard: advance(in.BeforeDiscard, baseRules, versionRules), loss: lossOfRules(baseRules.Len(), edits)}
+	result := Result{
+		BeforeDiscard: stateAfterEdits(in.BeforeDiscard, baseRules, versionRules),
+		loss:          lossOfRules(baseRules.Len(), edits),
+	}
 
 	in.HasLists = false // A rule is merged whole, even in a table of aliases.
 	history := in.historyOf(edits)

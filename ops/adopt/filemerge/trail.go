@@ -8,6 +8,9 @@ package filemerge
 //	B              the same, although no copy of A has ever reached mx2
 //	A B A          mx2 has returned too, so A is merged
 //	A              mx2 has never had B, so A is merged
+//
+// There is one exception. If this relay's trail is B A B, then A was a trial that has been taken back, and is now made again. A relay with
+// the trail B has only missed that trial, and is not awaited.
 
 import (
 	"maps"
@@ -40,6 +43,10 @@ func (t Trail) lastIndex(digest string) int {
 	return -1
 }
 
+func (t Trail) contains(digest string) bool {
+	return slices.Contains(t, shorten(digest))
+}
+
 // hasReturnedTo reports whether the file has had a version more than once.
 func (t Trail) hasReturnedTo(digest string) bool {
 	return slices.Index(t, shorten(digest)) != t.lastIndex(digest)
@@ -49,20 +56,19 @@ func shorten(digest string) string {
 	return digest[:min(len(digest), trailDigestLength)]
 }
 
-// AwaitedRelays returns the sorted names of the relays that have had the base, and have not gone back to the version. Both are digests.
-// own lists the versions that this relay has merged, and others has the trail of each other running relay.
+// AwaitedRelays returns the sorted names of the relays for which a revert must wait. base is the digest of the version that this relay has
+// merged last (B above), and version that of its file now (A). own is this relay's trail up to the base, and others has the trail of each
+// other running relay.
 func AwaitedRelays(base, version string, own Trail, others map[string]Trail) []string {
-	if own.lastIndex(version) < 0 {
-		return nil // The version is new on this relay, even if another one has tried it before.
+	if !own.contains(version) {
+		return nil // This is no revert, even if another relay has tried the version before.
 	}
 	var awaited []string
 	for _, name := range slices.Sorted(maps.Keys(others)) {
-		versionAt := others[name].lastIndex(version)
-		baseAt := others[name].lastIndex(base)
-		if versionAt < 0 && own.hasReturnedTo(base) {
-			continue // This relay went from A to B and back, and makes that edit again. A relay that has stayed at A has nothing newer.
-		}
-		if versionAt < baseAt {
+		other := others[name]
+		hasNotReturned := other.lastIndex(version) < other.lastIndex(base)
+		hasMissedTrial := own.hasReturnedTo(base) && !other.contains(version)
+		if hasNotReturned && !hasMissedTrial {
 			awaited = append(awaited, name)
 		}
 	}
