@@ -1,10 +1,14 @@
 package service
 
 // This file tells a user interface whether to offer the undo of a change. It reads only this node's tables, so it needs no leader. The
-// undo itself is authorized again when it is submitted.
+// undo itself is authorized again when it is submitted. There are three cases:
 //
-// An undo is atomic, so the caller must be allowed to revert every entry of the change. For example, one batch changes
-// ann@example.com, bob@example.com and eve@example.net. A token for example.com sees two of the entries, and may not undo the batch.
+//   - The caller sees one key of the change. The undo then names that key, and reverts no other.
+//   - The caller sees more, and has a token for all tables and domains. It has read the whole change, so only the tables are checked.
+//   - The caller sees more, but has a token for some tables or domains. The undo reverts the whole change, so the hidden part is checked too.
+//
+// For example, one batch changes ann@example.com, bob@example.com and eve@example.net. A token for example.com sees two of the entries,
+// and may not undo the batch.
 
 import (
 	"bytes"
@@ -16,66 +20,67 @@ import (
 	"postraft/ops/tables"
 )
 
-// MayUndo reports whether the caller has the rights to undo a change. records has what the caller has read of the change from the
-// history, and must not be empty.
-func (s *Session) MayUndo(ctx context.Context, records []fsm.TableRecord) bool {
-	first := records[0]
-	isOneKey := len(records) == 1 && !tables.IsAboutTable(first)
-	if isOneKey { // The undo reverts only this key, even if the change had others.
-		return s.mayRevert(ctx, first.Table, changesIn(records))
+// MayUndo reports whether the caller has the rights to undo a change. visible has the history records of the change that the caller can
+// read, and must not be empty.
+func (s *Session) MayUndo(ctx context.Context, visible []fsm.TableRecord) bool {
+	first := visible[0]
+	isOneKey := len(visible) == 1 && !tables.IsAboutTable(first)
+	switch {
+	case isOneKey:
+		return s.mayRevertKeys(ctx, first.Table, changesIn(visible))
+	case !s.rights.IsRestricted():
+		return s.areTablesWritable(visible)
+	default:
+		return s.areTablesWritable(visible) && s.mayRevertWholeChange(ctx, first.Index)
 	}
-	if s.rights.IsRestricted() {
-		// A token for some tables or domains may have read only a part of the change, so the rest is checked too.
-		return s.mayWriteTables(records) && s.mayRevertAll(ctx, first.Index)
-	}
-	return s.mayWriteTables(records)
 }
 
-// mayWriteTables reports whether the caller may write to each table of some records. It does not check domains.
-func (s *Session) mayWriteTables(records []fsm.TableRecord) bool {
+// areTablesWritable reports whether the caller may write to each table of some records. It does not check domains.
+func (s *Session) areTablesWritable(records []fsm.TableRecord) bool {
 	for table, recordsOfTable := range groupByTable(records) {
 		replacesTable := slices.ContainsFunc(recordsOfTable, tables.IsAboutTable) // as an import does
 		if replacesTable && s.CheckWritable(table) != nil {
 			return false
 		}
-		if !s.mayWriteValues(table, changesIn(recordsOfTable)) {
+		if !s.areValuesWritable(table, changesIn(recordsOfTable)) {
 			return false
 		}
 	}
 	return true
 }
 
-// mayRevertAll reports whether the caller may revert every key of the change with the given Raft index, in all tables.
-func (s *Session) mayRevertAll(ctx context.Context, index uint64) bool {
+// mayRevertWholeChange reports whether the caller may revert every key of the change with the given Raft index, in all tables.
+func (s *Session) mayRevertWholeChange(ctx context.Context, index uint64) bool {
 	everyKey := func([]byte) bool { return true }
 	for table, records := range groupByTable(s.recordsAt(index)) {
 		var entryChanges []fsm.Change
 		for _, record := range records {
-			if !record.Whole {
+			isSingleKey := !record.Whole
+			if isSingleKey {
 				entryChanges = append(entryChanges, record.Change)
 				continue
 			}
 			// The record of an import has the table before and after it, instead of single keys.
 			keyChanges := s.node.ExpandTableRecord(record, everyKey, fsm.DiffItems)
-			if !s.mayRevert(ctx, table, keyChanges) {
+			if !s.mayRevertKeys(ctx, table, keyChanges) {
 				return false
 			}
 		}
-		if len(entryChanges) > 0 && !s.mayRevert(ctx, table, slices.Values(entryChanges)) {
+		if len(entryChanges) > 0 && !s.mayRevertKeys(ctx, table, slices.Values(entryChanges)) {
 			return false
 		}
 	}
 	return true
 }
 
-// mayRevert reports whether the caller may revert some changes of entries in one table.
-func (s *Session) mayRevert(ctx context.Context, table string, changes iter.Seq[fsm.Change]) bool {
-	return s.mayWriteValues(table, changes) && s.isRevertWithinDomains(ctx, table, changes)
+// mayRevertKeys reports whether the caller may revert some changes of entries in one table.
+func (s *Session) mayRevertKeys(ctx context.Context, table string, changes iter.Seq[fsm.Change]) bool {
+	return s.areValuesWritable(table, changes) && s.isRevertWithinDomains(ctx, table, changes)
 }
 
-// mayWriteValues reports whether the caller may write the values that some changes have touched. If a table is synchronized from a
+// areValuesWritable reports whether the caller may write the values that some changes have touched. If a table is synchronized from a
 // database or a file, its permanent values are read-only, but its temporary values, such as bans, are not.
-func (s *Session) mayWriteValues(table string, changes iter.Seq[fsm.Change]) bool {
+func (s *Session) areValuesWritable(table string, changes iter.Seq[fsm.Change]) bool {
 	if s.CheckWritable(table) == nil {
 		return true
 	}
