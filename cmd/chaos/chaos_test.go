@@ -38,7 +38,7 @@ type settings struct {
 	required []string      // the names of the faults that come in any case, unless the machine does not allow them
 	duration time.Duration // random faults follow the required ones until the run has lasted this long
 
-	// withClocks adds the clock faults. Their agent needs a changed standard library, and takes minutes to compile.
+	// withClocks adds the clock faults. Their agent needs a changed standard library; see clock_test.go.
 	withClocks bool
 
 	// isAlone says that no other tests compete for the processors, so that the time of an answer depends only on the agents.

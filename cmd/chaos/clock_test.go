@@ -1,5 +1,9 @@
 package chaos
 
+// A Go program reads the clock without a system call, so the test can set it only through a changed package time. An ordinary build with
+// that change would compile nearly every package again, which takes minutes. The change does not alter what the package exports, however.
+// So package time is compiled alone, and the linker is told to use it with the other packages from the build cache.
+
 import (
 	"bytes"
 	"encoding/binary"
@@ -7,18 +11,20 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
+	"testing"
 	"time"
+
+	"postraft/cmd/internal/kit"
+	"postraft/dict/base/testkit"
 )
 
 // clockVariable is the environment variable with the path of an agent's clock file. The file has the error of its wall clock.
 const clockVariable = "CHAOS_CLOCK_FILE"
 
-// clockSource is added to package time of Go's standard library. It maps the clock file and adds the seconds in its first eight
-// bytes to the wall clock. The monotonic clock does not change, as on a host whose clock is set.
-const clockSource = `package time
+// clockSource is added to the agent's main package. It maps the clock file, whose first eight bytes are a number of seconds.
+const clockSource = `package main
 
 import (
 	"sync/atomic"
@@ -44,6 +50,7 @@ func mapChaosClock() *int64 {
 	return (*int64)(unsafe.Pointer(&b[0]))
 }
 
+//go:linkname chaosSeconds
 func chaosSeconds() int64 {
 	if p := chaosClock; p != nil {
 		return atomic.LoadInt64(p)
@@ -52,33 +59,52 @@ func chaosSeconds() int64 {
 }
 `
 
-// clockOverlay writes an overlay for go build that replaces package time by one with clockSource. It returns its path.
-func clockOverlay(dir string) (string, error) {
-	root, err := exec.Command("go", "env", "GOROOT").Output()
-	if err != nil {
-		return "", err
+// These texts make time.Now add those seconds to the wall clock. The monotonic clock does not change, as on a host whose clock is set. No
+// line of time.go may move, because the exported data has the line of each declaration.
+const (
+	originalNow = "\tsec, nsec, mono := runtimeNow()\n"
+	changedNow  = "\tsec, nsec, mono := runtimeNow(); sec += chaosSeconds()\n"
+	addedToTime = "\n//go:linkname chaosSeconds main.chaosSeconds\nfunc chaosSeconds() int64\n"
+)
+
+// buildWithClock builds an agent whose wall clock follows a clock file.
+func (b builder) buildWithClock(program string) {
+	b.t.Helper()
+	timeFile := filepath.Join(b.directoryOf("time"), "time.go")
+	text, err := os.ReadFile(timeFile)
+	kit.Must(b.t, err)
+	if bytes.Count(text, []byte(originalNow)) != 1 {
+		b.t.Fatalf("%s: time.Now is not written as expected", timeFile)
 	}
-	original := filepath.Join(strings.TrimSpace(string(root)), "src", "time", "time.go")
-	text, err := os.ReadFile(original)
-	if err != nil {
-		return "", err
-	}
-	const now = "\tsec, nsec, mono := runtimeNow()\n"
-	if bytes.Count(text, []byte(now)) != 1 {
-		return "", fmt.Errorf("%s: time.Now is not written as expected", original)
-	}
-	text = bytes.Replace(text, []byte(now), []byte(now+"\tsec += chaosSeconds()\n"), 1)
-	patched, added := filepath.Join(dir, "time.go"), filepath.Join(dir, "clock.go")
-	overlay, err := json.Marshal(map[string]map[string]string{"Replace": {
-		original: patched,
-		filepath.Join(filepath.Dir(original), "chaos_clock.go"): added,
-	}})
-	if err != nil {
-		return "", err
-	}
-	path := filepath.Join(dir, "overlay.json")
-	return path, errors.Join(os.WriteFile(patched, text, 0o600), os.WriteFile(added, []byte(clockSource), 0o600),
-		os.WriteFile(path, overlay, 0o600))
+	timeOverlay := b.overlayFlag(timeFile, strings.Replace(string(text), originalNow, changedNow, 1)+addedToTime)
+	mainOverlay := b.overlayFlag(filepath.Join(b.directoryOf(agentPackage), "chaosclock.go"), clockSource)
+
+	// If the list names a package twice, the linker takes the last line.
+	const packageLine = "{{if .Export}}packagefile {{.ImportPath}}={{.Export}}{{end}}"
+	packages := b.run("list", mainOverlay, "-export", "-deps", "-f", packageLine, agentPackage)
+	packages += b.run("list", timeOverlay, "-export", "-f", packageLine, "time")
+	b.run("build", mainOverlay, "-ldflags=-s -w -importcfg="+b.writeFile(packages), "-o", program, agentPackage)
+}
+
+func (b builder) directoryOf(importPath string) string {
+	b.t.Helper()
+	return strings.TrimSpace(b.run("list", "-f", "{{.Dir}}", importPath))
+}
+
+// overlayFlag returns the flag with which the go command sees another text in a source file.
+func (b builder) overlayFlag(path, text string) string {
+	b.t.Helper()
+	overlay, err := json.Marshal(map[string]map[string]string{"Replace": {path: b.writeFile(text)}})
+	kit.Must(b.t, err)
+	return "-overlay=" + b.writeFile(string(overlay))
+}
+
+// writeFile returns the path of a temporary file with a text.
+func (b builder) writeFile(text string) string {
+	b.t.Helper()
+	path := filepath.Join(b.t.TempDir(), "file")
+	kit.Must(b.t, os.WriteFile(path, []byte(text), 0o600))
+	return path
 }
 
 // A clock is the wall clock of a node. path is its clock file.
@@ -94,4 +120,22 @@ func (c clock) set(d time.Duration) error {
 	binary.NativeEndian.PutUint64(b[:], uint64(int64(d/time.Second)))
 	_, err = f.WriteAt(b[:], 0)
 	return errors.Join(err, f.Close())
+}
+
+// TestClock ensures that the clock faults reach an agent, which would otherwise survive them all.
+func TestClock(t *testing.T) {
+	testkit.Long(t)
+	dir := t.TempDir()
+	program := filepath.Join(dir, "postraft")
+	builder{t: t}.buildWithClock(program)
+
+	const tenYears = 10 * 365 * 24 * time.Hour
+	wrongClock := clock{path: filepath.Join(dir, "clock")}
+	kit.Must(t, wrongClock.set(tenYears))
+	agent := kit.NewCluster(t, kit.ClusterConfig{Size: 1, Program: program})[0]
+	agent.Env = []string{clockVariable + "=" + wrongClock.path}
+	agent.Start()
+	testkit.Eventually(t, "the log has a time in the future", func() error {
+		return agent.Said(fmt.Sprint("time=", time.Now().Add(tenYears).Year()))
+	})
 }

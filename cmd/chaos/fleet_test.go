@@ -40,7 +40,7 @@ func newFleet(t testing.TB, hosts int) *fleet {
 			os.RemoveAll(dir)
 		}
 	})
-	f.binary = build(t.Context(), t, dir, false)
+	f.binary = agentProgram(t, dir, means{})
 	var names []byte
 	for i := range hosts {
 		names = fmt.Appendln(names, nodeIP(i), "relays.example")

@@ -65,7 +65,7 @@ func newSite(ctx context.Context, t *testing.T, rec *record, logs string, m mean
 			t.Error(err)
 		}
 	})
-	s.binary = build(ctx, t, dir, m.clocks)
+	s.binary = agentProgram(t, dir, m)
 	secret, err := exec.CommandContext(ctx, s.binary, "keygen").Output()
 	if err == nil {
 		err = os.WriteFile(filepath.Join(dir, "secret"), secret, 0o600)
@@ -136,40 +136,6 @@ func (s *site) configure(t *testing.T, namespaces bool) {
 			"--proxymap-socket", n.socket("proxymap"), "--proxywrite-socket", n.socket("proxywrite"),
 			"--approve-all-raft", "--mail-version", "3.7", "--log-level", "debug"}
 	}
-}
-
-// build builds the agent, unless CHAOS_BINARY names one. It returns the path.
-func build(ctx context.Context, t testing.TB, dir string, clocks bool) string {
-	t.Helper()
-	if path := os.Getenv("CHAOS_BINARY"); path != "" {
-		return path
-	}
-	if !clocks && os.Getenv("CHAOS_RACE") != "1" {
-		return kit.Program(t, "postraft")
-	}
-	path := filepath.Join(dir, "postraft")
-	args := []string{"build", "-trimpath", "-ldflags=-s -w", "-o", path} // as in "make static"
-	env := append(os.Environ(), "CGO_ENABLED=0")
-	if os.Getenv("CHAOS_RACE") == "1" {
-		args, env = append(args, "-race"), append(os.Environ(), "CGO_ENABLED=1")
-	}
-	if clocks {
-		sources := filepath.Join(dir, "clock")
-		if err := os.Mkdir(sources, 0o700); err != nil {
-			t.Fatal(err)
-		}
-		overlay, err := clockOverlay(sources)
-		if err != nil {
-			t.Fatal(err)
-		}
-		args = append(args, "-overlay", overlay)
-	}
-	cmd := exec.CommandContext(ctx, "go", append(args, "postraft/cmd/postraft")...)
-	cmd.Env = env
-	if out, err := cmd.CombinedOutput(); err != nil {
-		t.Fatalf("build the agent: %v\n%s", err, out)
-	}
-	return path
 }
 
 func (s *site) close() error {
