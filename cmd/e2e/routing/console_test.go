@@ -53,21 +53,39 @@ type console struct {
 type submission struct {
 	preview      string   // empty if the change took one click
 	questions    []string // the names of the checkboxes in the preview
-	confirmation string
+	confirmation confirmation
 	undoPath     string
 	hasTimedOut  bool // the preview is incomplete after the whole traceTime, and was not confirmed
 }
 
-// submit sends a form. If the console shows a preview, it ticks each checkbox and confirms.
+// A confirmation is the top of the page that follows a saved change.
+type confirmation struct {
+	path        string
+	text        string
+	hasTimedOut bool // the text is incomplete after the whole confirmationTraceTime
+}
+
+// submit sends a form. If the console shows a preview, it ticks each checkbox and confirms. If a busy machine has run out of time for the
+// traces of the confirmation, submit loads that page again.
 func (c console) submit(path, query string) submission {
 	done, isSaved := c.trySubmit(path, query)
 	if !isSaved {
 		c.lab.t.Fatalf("%s %s is not saved: %s", path, query, done.preview)
 	}
+	testkit.Within(c.lab.t, testkit.LongPatience, "the confirmation is complete", func() error {
+		if done.confirmation.hasTimedOut {
+			done.confirmation = c.loadConfirmation(done.confirmation.path)
+		}
+		if done.confirmation.hasTimedOut {
+			return errors.New(done.confirmation.text)
+		}
+		return nil
+	})
 	return done
 }
 
-// trySubmit is submit for a form that the console may refuse. The preview then has the refusal.
+// trySubmit is submit for a form that the console may refuse. The preview then has the refusal. It does not wait for a complete
+// confirmation, because a busy machine may never trace a large change in time.
 func (c console) trySubmit(path, query string) (done submission, isSaved bool) {
 	t := c.lab.t
 	fields, err := url.ParseQuery(query)
@@ -93,26 +111,20 @@ func (c console) trySubmit(path, query string) (done submission, isSaved bool) {
 		return submission{preview: page}, false
 	}
 
-	done.confirmation = c.confirmation(location)
-	button := undoButton.FindStringSubmatch(done.confirmation)
+	done.confirmation = c.loadConfirmation(location)
+	button := undoButton.FindStringSubmatch(done.confirmation.text)
 	if button == nil {
-		t.Fatalf("%s %s cannot be undone: %s", path, query, done.confirmation)
+		t.Fatalf("%s %s cannot be undone: %s", path, query, done.confirmation.text)
 	}
 	done.undoPath = html.UnescapeString(button[1])
 	return done, true
 }
 
-// confirmation returns the confirmation at the top of a page. It loads the page again if a busy machine has run out of time for its traces.
-func (c console) confirmation(path string) (confirmation string) {
-	testkit.Within(c.lab.t, testkit.LongPatience, "the confirmation is complete", func() error {
-		start := time.Now()
-		confirmation, _, _ = strings.Cut(c.get(path), "<h1>")
-		if strings.Contains(confirmation, "Not all addresses") && time.Since(start) >= confirmationTraceTime {
-			return errors.New(confirmation)
-		}
-		return nil
-	})
-	return confirmation
+func (c console) loadConfirmation(path string) confirmation {
+	start := time.Now()
+	text, _, _ := strings.Cut(c.get(path), "<h1>")
+	hasTimedOut := strings.Contains(text, "Not all addresses") && time.Since(start) >= confirmationTraceTime
+	return confirmation{path: path, text: text, hasTimedOut: hasTimedOut}
 }
 
 func (c console) get(path string) string {

@@ -104,7 +104,7 @@ func (s *staffTrial) blockSender() {
 	const sender = "spam@far.test"
 	done := s.submitAndCompare("/tables/senders/block", "sender="+sender)
 	reply := s.sendOne(route.Mail{From: sender}, postmasterAddress, "blocked")
-	if len(done.questions) > 0 || !strings.Contains(done.confirmation, "Mail from "+sender) || reply[0] != '5' {
+	if len(done.questions) > 0 || !strings.Contains(done.confirmation.text, "Mail from "+sender) || reply[0] != '5' {
 		s.lab.t.Errorf("after the questions %q, the blocked sender gets %q", done.questions, reply)
 	}
 	s.undo(done)
@@ -133,13 +133,13 @@ type formResult struct {
 func (s *staffTrial) submitAndCompare(path, fields string) formResult {
 	s.seen["forms"]++
 	done := formResult{submission: s.console.submit(path, fields), before: s.mail}
-	if strings.Contains(done.confirmation, "the domain") {
+	if strings.Contains(done.confirmation.text, "the domain") {
 		s.restartPostfix() // smtpd(8) caches the class of an address.
 	}
 	s.reachedBefore = s.reached
 	s.observe()
 
-	claims := map[string]deliveries{"confirmation": previewedDeliveries(done.confirmation, s.reachedBefore)}
+	claims := map[string]deliveries{"confirmation": previewedDeliveries(done.confirmation.text, s.reachedBefore)}
 	if done.preview != "" {
 		claims["preview"] = previewedDeliveries(done.preview, s.reachedBefore)
 	}
