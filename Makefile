@@ -61,8 +61,8 @@ postfix servers:
 quick: ## run the unit tests, except the slow ones
 	@$(GO) test -short -vet=off -run '$(value RUN)' $(UNIT_PKGS)
 
-test-race: postfix ## run the unit tests of the concurrent packages with the race detector
-	@CGO_ENABLED=1 $(TESTRUN) -- -race $(TESTFLAGS) -p 3 $(RACE_PKGS)
+test-race: postfix build ## run the unit tests of the concurrent packages with the race detector
+	@CGO_ENABLED=1 $(TESTRUN) -record bin/skipped-race-tests -- -race $(TESTFLAGS) -p 3 $(RACE_PKGS)
 
 lint: vet cross staticcheck deadcode ## run gofmt, go vet, staticcheck and deadcode, and check that the programs compile for other systems
 

@@ -9,13 +9,13 @@ SCENARIOS ?= 2000
 FUZZTIME  ?= 60s
 BENCH     ?=
 
-.PHONY: test-rest test-long test-user test-bare race-objects race long stress chaos site-test explore fuzz bench growth
+.PHONY: test-rest test-long test-user test-bare packages-without-race race long stress chaos site-test explore fuzz bench growth
 
 ##@ Other ways to run the tests
 
-# The chaos tests are few but long, so they start first.
+# The chaos tests are few but long, so they start first. Two packages at a time keep the processors busy, and more would starve the agents.
 test-rest: bin/skipped-tests servers build ## run the tests that the last "make test" has skipped, and fail if one is skipped again
-	@LONG=1 $(TESTRUN) -rerun bin/skipped-tests -forbid-skips -- $(TESTFLAGS) -p 3 -timeout 1h ./cmd/chaos
+	@LONG=1 $(TESTRUN) -rerun bin/skipped-tests -forbid-skips -- $(TESTFLAGS) -p 2 -timeout 1h ./cmd/chaos
 
 bin/skipped-tests:
 	@echo '$@ is missing; run "make test" first' >&2; exit 1
@@ -30,9 +30,9 @@ test-user: postfix ## as root, run "make test" as the user nobody
 test-bare: ## the same, as on a host without Postfix and the other servers
 	@sh .ci/without-servers $(TEST_AS_NOBODY)
 
-# This fills the build cache for test-race; see .ci/run.
-race-objects:
-	@CGO_ENABLED=1 $(GO) build -race ./cmd/internal/cli
+# This prints the packages that test-race leaves out; see .ci/run.
+packages-without-race:
+	@echo $(filter-out $(RACE_PKGS),$(shell $(GO) list $(PKGS)))
 
 race: servers build ## run all tests with the race detector, also the long and end-to-end ones that test-race leaves out
 	@LONG=1 CGO_ENABLED=1 $(TESTRUN) -- -race $(TESTFLAGS) -p 3 -timeout 2h $(PKGS)
